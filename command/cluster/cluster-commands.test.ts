@@ -111,13 +111,13 @@ test("cluster timers is refused if an agent is too old, and otherwise waits for 
   await start();
   const node = await TestNode.enrolled(server, "node1");
   await installMirror(server);
-  const reportTimers = (timers: string, agentVersion = "0.5.0") => {
+  const reportTimers = (timers: string, agentVersion = "0.6.0") => {
     const base = report("PRIM");
     const modules = base.modules.map((module) => ({ ...module, timers }));
     return node.call("POST", "/v1/nodes/self/report", { ...base, agentVersion, modules });
   };
-  await reportTimers("default", "0.4.0");
-  expect(await cli("cluster timers tolerant", 8)).toContain("install 0.5.0 on node1");
+  await reportTimers("default", "0.5.0");
+  expect(await cli("cluster timers tolerant", 8)).toContain("upgrade node1 to 0.6.0 first");
   expect(await cli("cluster timers")).not.toContain("tolerant");
   await reportTimers("default");
   expect(await cli("cluster timers tolerant --timeout 1s", 6)).toContain("is saved, but");

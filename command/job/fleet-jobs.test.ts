@@ -69,12 +69,12 @@ test.runIf(HAS_HISTORY)(
       );
     const before = (await cli("--cluster a doctor")).out;
     expect(before).toContain(
-      `node1 runs Mirrorfarm 0.5.0 instead of ${fleet.version} -> mirrorfarm --cluster a upgrade`,
+      `node1 runs Mirrorfarm 0.6.0 instead of ${fleet.version} -> mirrorfarm --cluster a upgrade`,
     );
     expect(before).toContain("db has the postgresql template of 0.4.0");
     expect(await pending()).toEqual(["package,package,template", "package,package,template"]);
     expect((await cli("upgrade --all --dry-run")).out).toMatch(
-      /b +1 +Waiting +node1 runs Mirrorfarm 0.5.0.*STEP OF THE CANARY.*Rehearse/s,
+      /b +1 +Waiting +node1 runs Mirrorfarm 0.6.0.*STEP OF THE CANARY.*Rehearse/s,
     );
     const job = await start("upgrade --all");
     await fleet.until(job, () => fleet.clusters.get("a")?.log.includes("package node1") === true);

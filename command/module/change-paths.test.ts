@@ -74,7 +74,7 @@ class Mirror implements AsyncDisposable {
     const { cp } = this.rig.agents;
     for (const nodeId of ["node1", "node2"]) {
       const node = { clusterId: "acme", nodeId };
-      for (const { id, question } of await pendingQueries(cp, node, true)) {
+      for (const { id, question } of await pendingQueries(cp, node)) {
         const asked = FilesQuestion.safeParse(question).data;
         const content =
           asked && gzipSync(JSON.stringify(await checkPaths(asked))).toString("base64");

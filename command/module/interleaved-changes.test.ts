@@ -198,7 +198,7 @@ class Scenario {
       await agents.act();
       for (const nodeId of ["node1", "node2"]) {
         const node = { clusterId: "acme", nodeId };
-        for (const { id } of await pendingQueries(agents.cp, node, true))
+        for (const { id } of await pendingQueries(agents.cp, node))
           await storeAnswer(agents.cp, node, { id, outcome: "unsupported" });
       }
     }

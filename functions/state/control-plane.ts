@@ -35,12 +35,7 @@ export interface Ports {
   readonly bootId?: string | undefined;
   readonly longPollsMax?: () => number;
   /** The WebSocket that wakes agents where long polls are not held open. */
-  readonly push?:
-    | {
-        readonly url: string;
-        isConnected(node: { clusterId: string; nodeId: string }): Promise<boolean>;
-      }
-    | undefined;
+  readonly push?: { readonly url: string } | undefined;
   /** Finds the endpoint that nodes use when this one fails. */
   readonly findSecondRegion?: (() => Promise<string | undefined>) | undefined;
 }

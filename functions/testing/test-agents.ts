@@ -250,7 +250,7 @@ export class TestAgents {
   }
 
   async #patch(clusterId: string, site: Site, nodeId: string): Promise<void> {
-    for (const { id, question } of await pendingQueries(this.cp, { clusterId, nodeId }, true)) {
+    for (const { id, question } of await pendingQueries(this.cp, { clusterId, nodeId })) {
       const order = NodeOrder.safeParse(question).data;
       if (order === undefined) continue;
       const text = orderText(order, nodeId);

@@ -14,7 +14,7 @@ import { report } from "./test-report.ts";
 const NODES = ["node1", "node2"];
 
 export class TestMirror {
-  /** By node. A node without an entry reports as a 0.3.0 agent does. */
+  /** By node. A node without an entry reports no usage. */
   readonly usage = new Map<string, NodeUsage>();
   readonly #cp: ControlPlane;
   #epoch = 1;

@@ -23,12 +23,10 @@ const NODES = ["node1", "node2", "node3"];
 export class TestMove extends TestAgents {
   readonly commands: string[] = [];
   readonly silent = new Set<string>();
-  /** Nodes whose agents do not support moves. */
-  readonly older = new Set<string>();
   readonly problems = new Map<string, NodeProblem[]>();
   readonly withLostWrites = new Set<string>();
   readonly obstacles: string[] = [];
-  /** The ports that each node cannot reach. A node without an entry does not probe, as in 0.4.0. */
+  /** The ports that each node cannot reach. */
   readonly blockedPorts = new Map<string, string[]>();
   /** False: the remaining node keeps its old peer. */
   followsMove = true;
@@ -115,7 +113,7 @@ export class TestMove extends TestAgents {
   }
 
   async #answerUntil(signal: AbortSignal): Promise<void> {
-    const answers = (blockedPorts: string[] | undefined) => ({
+    const answers = (blockedPorts: string[] = []) => ({
       moveSource: { sizes: [], owners: [], isPartial: false, blockedPorts },
       moveTarget: { obstacles: this.obstacles, occupied: [], blockedPorts },
       movePrepare: true,
@@ -123,7 +121,7 @@ export class TestMove extends TestAgents {
     for (; !signal.aborted; await setTimeout(2)) {
       for (const nodeId of NODES) {
         const node = { clusterId: "prod", nodeId };
-        const queries = await pendingQueries(this.cp, node, !this.older.has(nodeId));
+        const queries = await pendingQueries(this.cp, node);
         for (const { id, question } of queries) {
           const { kind } =
             MovePrepareOrder.safeParse(question).data ?? MoveQuestion.parse(question);

@@ -124,7 +124,7 @@ export class TestProtect extends TestAgents {
 
   async #answer(nodeId: string): Promise<void> {
     const node = { clusterId: "prod", nodeId };
-    for (const { id, question } of await pendingQueries(this.cp, node, true)) {
+    for (const { id, question } of await pendingQueries(this.cp, node)) {
       const order = NodeOrder.parse(question);
       const action = order.kind === "protect" ? order.action : order.kind;
       const error = this.#log(`${action} ${nodeId}`);
@@ -149,7 +149,13 @@ export class TestProtect extends TestAgents {
     });
     const modules = base.modules.map((entry) => ({
       ...entry,
-      quorum: entry.quorum && { ...entry.quorum, epoch, primary: primary || null, inSync },
+      quorum: entry.quorum && {
+        ...entry.quorum,
+        epoch,
+        primary: primary || null,
+        inSync,
+        blocked: isStarted && this.blocker !== null,
+      },
       problems: this.problems.get(nodeId),
       ...(isStarted && this.started),
       ...(isStarted &&

@@ -1,4 +1,4 @@
-/** Fake clusters of 0.5.0 for upgrades, by default with templates of 0.4.0. Each node has its own release and module versions. */
+/** Fake clusters of 0.6.0 for upgrades, by default with templates of 0.4.0. Each node has its own release and module versions. */
 import { gzipSync } from "node:zlib";
 import { NodeOrder } from "#model/contract/agent/node-queries.ts";
 import type { ModuleReport } from "#model/contract/agent/report.ts";
@@ -26,7 +26,7 @@ import { FAILED_START, TestAgents } from "./test-agents.ts";
 import { report } from "./test-report.ts";
 import { witnessRecord } from "./witness-record.ts";
 
-const OLD = "0.5.0";
+const OLD = "0.6.0";
 const NODES = ["node1", "node2"];
 
 type Version = Pick<ModuleEntry, "version" | "sha256">;
@@ -175,7 +175,7 @@ export class OldFleet extends TestAgents {
     nodeId: string,
     node: FakeNode,
   ): Promise<void> {
-    for (const { id, question } of await pendingQueries(this.cp, { clusterId, nodeId }, true)) {
+    for (const { id, question } of await pendingQueries(this.cp, { clusterId, nodeId })) {
       const order = NodeOrder.parse(question);
       let answer: unknown = null;
       if (order.kind === "patch") this.#patch(cluster, nodeId, node, order);
@@ -282,7 +282,7 @@ export class OldFleet extends TestAgents {
       patch: node.run,
       modules,
       problems,
-      capabilities: node.release === "0.4.0" ? undefined : ["patch", "upgrade", "machineRuntime"],
+      capabilities: ["patch", "machineRuntime"],
       ...(node.hasOldGuard && { oldProcesses: ["guard", "data"] }),
     });
   }

@@ -15,7 +15,7 @@ import type { ControlPlane } from "../state/control-plane.ts";
 import type { NewEvent } from "../state/event-log.ts";
 import { indexInstance } from "../state/instance-index.ts";
 import { EVERYWHERE, type ReportRecord } from "../state/records.ts";
-import { clusterTopic, nodeTopic } from "../state/signals.ts";
+import { clusterTopic } from "../state/signals.ts";
 import { recordOutages } from "./outages/outage-records.ts";
 import { serviceChangeTimes } from "./outages/service-changes.ts";
 
@@ -107,10 +107,7 @@ export async function processReport(
     });
   }
   cp.signals.notify(clusterTopic(clusterId));
-  const commands = await pendingCommands(cp, clusterId, nodeId);
-  const commandsWaiting = commands.length;
-  // This report may have released a start step that waited for an installation.
-  if (commands.some(({ applies }) => applies)) cp.signals.notify(nodeTopic(clusterId, nodeId));
+  const commandsWaiting = (await pendingCommands(cp, clusterId, nodeId)).length;
   const answer = {
     serverTimeMs: nowMs,
     nextReportMs: isIdle && commandsWaiting === 0 ? idleReportMs : REPORT_BUSY_MS,

@@ -18,7 +18,7 @@ type DiskTest = (disk: LocatedDisk) => boolean;
 const describe = (disks: readonly LocatedDisk[]): string =>
   disks.map((disk) => `${disk.path} on ${disk.nodeId}: ${diskText(disk)}.`).join(" ");
 
-/** A 0.3.0 node lists no disks, so it neither raises an alert nor keeps one open. */
+/** Null while the disks are unknown, or between the two thresholds. */
 function findingOf(module: Module, isActive: DiskTest, isClear: DiskTest) {
   const disks = moduleDisks(module);
   const active = disks.filter(isActive);

@@ -1,7 +1,7 @@
 /**
  * Each replicated directory carries a rising generation number (identity.ts). Its low digits are
  * the Unix time in seconds at which the copy was last current. Its high digits count *terms*: the
- * times that the node became secondary. They share one number because 0.3.0 reads no other field.
+ * times that the node became secondary. The stored format has one number for both.
  */
 import type { UnixMs } from "../shared/ids.ts";
 

@@ -14,7 +14,7 @@ const KEEP = "to leave a unit out of the machine, add --keep UNIT";
 
 export const PLAN_FINDINGS = {
   // Docker
-  "docker-unknown": blocker("start docker.service there; the node also needs release 0.5.0"),
+  "docker-unknown": blocker("start docker.service there"),
   "docker-on-standby": warning("check docker ps on {standby} first"),
   "docker-live-restore": blocker(
     "set live-restore to false in /etc/docker/daemon.json, and run systemctl reload docker",
@@ -128,7 +128,6 @@ export const PLAN_FINDINGS = {
   "path-replicated": blocker("exclude the path"),
 
   // Standby
-  "release-too-old": blocker("run mirrorfarm upgrade, one release at a time"),
   "many-differences": warning(
     "if the node runs only this application, move its whole system with mirrorfarm protect --machine",
   ),

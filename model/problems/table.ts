@@ -375,6 +375,11 @@ export const PROBLEMS = {
   ),
 
   // Agent and control plane
+  releaseUnsupported: none(
+    "upgrade {nodeId} to 0.6.0 first, by hand and one release at a time (see docs/guides/upgrade.md)",
+    "rulesOutProtected",
+    "failsDoctor",
+  ),
   agentReloading: failover(""),
   reloadPending: none(""),
   keyRevoked: service("shut the machine down, or join it again with a new token"),

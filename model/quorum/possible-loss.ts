@@ -41,7 +41,7 @@ export type LossFacts = {
     readonly historyId: string | null;
     readonly outdated: boolean;
     readonly isUnclean: boolean;
-    /** A `CopyEvidence`, and the module's `<rfs sync>`; older agents report neither. */
+    /** A `CopyEvidence`, and the module's `<rfs sync>`; a stored report may have neither. */
     readonly copy?: string | undefined;
     readonly sync?: string | undefined;
     /** The primary may have continued alone on this node's vote, unknown to the witness. */

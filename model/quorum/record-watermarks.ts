@@ -23,7 +23,7 @@ export function recordWatermarks(
   return watermarks === known ? record : { ...record, watermarks };
 }
 
-/** An agent before 0.3.0 sends no watermark and is not checked. */
+/** A request without a watermark is not checked, so an unsupported agent keeps its vote. */
 export const isBehindRecord = (record: WitnessRecord, { nodeId, reached }: VoteRequest): boolean =>
   reached !== undefined &&
   isBelow(reached, watermarkOf(record.watermarks, record.historyId, nodeId));

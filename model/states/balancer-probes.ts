@@ -53,7 +53,7 @@ export function balancerOf(
 
 function probeText({ nodeId, report }: Node): string {
   const probes = report?.balancerProbes;
-  if (probes === undefined) return `${nodeId} reports health checks only from release 0.6.0 on`;
+  if (probes === undefined) return `${nodeId} has not reported its health checks`;
   const { port, source } = probes;
   if (port === null) return `${nodeId} does not listen for health checks (port 9010 by default)`;
   const target = `port ${port} of ${nodeId}`;
@@ -117,10 +117,7 @@ export function withProbeEvidence(
     ({ nodeId, report }) =>
       report !== null && isServing(report.state) && (address.wantedNode ?? nodeId) === nodeId,
   );
-  // For an older agent, a cloud driver's own observation stands.
-  const unconfirmed = serving
-    .filter((node) => stateOf(node) !== "arriving")
-    .filter((node) => !hasDriver || stateOf(node) !== "unreported");
+  const unconfirmed = serving.filter((node) => stateOf(node) !== "arriving");
   if (unconfirmed.length > 0) {
     const missing = unconfirmed.filter((node) => stateOf(node) === "missing");
     const state = balancer === "cloud" && missing.length > 0 ? "failed" : "unknown";

@@ -1,7 +1,6 @@
 /** Decides whether a secondary's copy is in doubt, which rules out a planned switchover to it. */
 
 import type { ModuleReport } from "../contract/agent/report.ts";
-import type { ComparisonFacts } from "../contract/status/comparison.ts";
 import { copiesDiffer } from "./copies-differ.ts";
 
 export type CopyDoubt = "different" | "unverified";
@@ -16,13 +15,6 @@ export const doubtRemedy = (doubt: CopyDoubt, moduleId: string): string =>
     ? `mirrorfarm replication repair ${moduleId} PATH --from NODE`
     : `mirrorfarm replication verify ${moduleId}`;
 
-function needsVerification({ isUnverified, canRepair, running, last }: ComparisonFacts): boolean {
-  if (isUnverified !== undefined) return isUnverified;
-  // Release 0.4.0 does not report why it verifies, so an unfinished first verification counts.
-  const isFirst = canRepair === true && last?.result?.unkept === undefined;
-  return isFirst && (running?.id === "schedule" || last?.outcome === "unknown");
-}
-
 /** A periodic verification raises no doubt until it finds a difference. */
 export function copyDoubt(
   nodes: readonly { readonly nodeId: string; readonly report: ModuleReport | null }[],
@@ -31,6 +23,7 @@ export function copyDoubt(
   const facts = nodes.flatMap(({ report }) => report?.replication?.comparison ?? []);
   const primary = nodes.find(({ nodeId, report }) => report?.quorum?.primary === nodeId);
   const isUnverified =
-    primary?.report?.replication?.comparison?.isUnverified ?? facts.some(needsVerification);
+    primary?.report?.replication?.comparison?.isUnverified ??
+    facts.some((one) => one.isUnverified);
   return isUnverified ? "unverified" : null;
 }

@@ -4,7 +4,7 @@ import type { BalancerProbes } from "../contract/agent/report.ts";
 /** Allows a check interval of one minute. */
 export const PROBE_SILENCE_MS_MAX = 90_000;
 
-/** `pending`: the agent has only just started. `unreported`: it is older than 0.6.0. */
+/** `pending`: the agent has only just started. `unreported`: it has yet to open its listener. */
 export type ProbeState = "arriving" | "missing" | "pending" | "unreported";
 
 export function probeState(probes: BalancerProbes | undefined): ProbeState {

@@ -247,7 +247,7 @@ describe("probes", () => {
     ["a port that admits only clients", probed("answered"), probed("inconclusive"), "Protected"],
     ["no service ports", probed("off"), { probes: [] }, "Protected"],
     ["a peer that cannot probe", probed("answered"), probed("off"), "Protected"],
-    ["a peer of release 0.2.0", probed("answered"), {}, "Protected"],
+    ["a peer that reports no probes", probed("answered"), {}, "Protected"],
   ])("the health of a pair with %s", (_, primary, secondary, status) => {
     expect(statusOf(pair(primary, secondary))).toContain(status);
   });

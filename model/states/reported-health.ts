@@ -133,21 +133,19 @@ function transitionOf(
     return "takeover";
   }
   const candidates = current.filter(({ nodeId }) => primary === null || nodeId === primary);
+  if (!candidates.some(({ report }) => isStartingUp(report))) return null;
   const epoch = leadership?.epoch ?? 0;
-  if (!candidates.some(({ report }) => isStartingUp(report, epoch))) return null;
   // The event of a new epoch is written after the witness record.
   if (last === null || last.epochAfter < epoch) return epoch > 1 ? "takeover" : "start";
   return last.kind !== "start" && last.serviceDownMs === null ? "takeover" : "start";
 }
 
-function isStartingUp(report: ModuleReport | null, epoch: number): boolean {
+function isStartingUp(report: ModuleReport | null): boolean {
   if (report === null || report.state === "STOP") return false;
   const { readiness, quorum } = report;
   if (readiness === "Transient") return quorum?.transition !== "stopping";
   if (quorum === null || quorum.fenced) return false;
-  if (quorum.transition === "checking") return true;
-  // Older agents report no transition. A promotion shows as an epoch that they have yet to enter.
-  return quorum.transition === undefined ? quorum.epoch < epoch : quorum.transition === "promoting";
+  return quorum.transition === "checking" || quorum.transition === "promoting";
 }
 
 /** Why a module is not Protected although every node is in the right state; null if it is. */

@@ -44,7 +44,7 @@ const identityRoutes = (deps: ApiDeps): readonly Route[] => [
 
 /** A node may download a module while it is being asked to check that module for a move. */
 async function isMoveTarget({ cp }: ApiDeps, node: NodeKey, moduleId: string): Promise<boolean> {
-  return (await pendingQueries(cp, node, true)).some(
+  return (await pendingQueries(cp, node)).some(
     ({ question }) => TargetQuestion.safeParse(question).data?.module.id === moduleId,
   );
 }

@@ -64,11 +64,7 @@ const nodeCommandRoutes = (deps: WorkDeps): readonly Route[] => [
         const generation = deps.cp.signals.generation(topic);
         const pending = await pendingCommands(deps.cp, clusterId, nodeId);
         const fresh = pending.filter((command) => !known.has(command.id));
-        const allQueries = await pendingQueries(
-          deps.cp,
-          asNode(caller),
-          query.queries !== undefined,
-        );
+        const allQueries = await pendingQueries(deps.cp, asNode(caller));
         const queries = allQueries.filter(({ id }) => !known.has(id));
         const leftMs = endsAtMs - deps.cp.clock.nowMs();
         const isPollEnded = leftMs <= 0 || signal.aborted || !deps.cp.signals.canHoldPoll;

@@ -55,20 +55,6 @@ test("only the queried node's answer is accepted, and its times are corrected fo
   });
 });
 
-test("an older agent receives no query, and the response says to upgrade it", async () => {
-  await reportNow(node1);
-  const pending = logs("node=node1");
-  const polled = await node1.call("GET", "/v1/nodes/self/commands?waitMs=3000");
-  expect(polled.json).toEqual({ commands: [] });
-  expect((await pending).missing).toEqual([
-    {
-      nodeId: "node1",
-      reason: "unsupported",
-      text: "node1 runs agent 0.0.0, which does not support logs requests: upgrade the agent",
-    },
-  ]);
-});
-
 test("usage history comes from the module's nodes, on the control plane's clock", async () => {
   await installMirror(server);
   const history = (query: string) =>

@@ -15,7 +15,6 @@ const seen: string[] = [];
 
 type Exchange = {
   readonly key?: string;
-  readonly capabilities?: string[];
   readonly answer?: object;
 };
 
@@ -23,9 +22,9 @@ type Exchange = {
 async function exchange(
   path: string,
   body: object,
-  { key, capabilities = ["resume"], answer }: Exchange,
+  { key, answer }: Exchange,
 ): Promise<{ json: unknown; resumeKey: string | undefined }> {
-  await node.call("POST", "/v1/nodes/self/report", { ...report("STOP"), capabilities });
+  await node.call("POST", "/v1/nodes/self/report", report("STOP"));
   const { apiUrl } = server.served;
   using notify = vi.spyOn(Signals.prototype, "notify");
   const response = call("POST", `${apiUrl}/v1/clusters/prod/${path}`, {
@@ -61,8 +60,7 @@ test.each([
     json: { code: "inProgress", message: expect.stringContaining("node1 is still") },
     resumeKey: "k",
   });
-  for (const older of [{}, { key: "k", capabilities: [] }])
-    expect((await exchange(path, body, older)).json).toMatchObject({ code: "refused" });
+  expect((await exchange(path, body, {})).json).toMatchObject({ code: "refused" });
 });
 
 test("a search that finds nothing leads to the template's defaults, but one that timed out does not", async () => {

@@ -13,10 +13,8 @@ export function apiGatewayPoster(pushUrl: string, region: string): PostToConnect
   return async (ConnectionId) => {
     try {
       await client.send(new PostToConnectionCommand({ ConnectionId, Data: "poll" }));
-      return true;
     } catch (thrown) {
-      if (thrown instanceof GoneException) return false;
-      throw thrown;
+      if (!(thrown instanceof GoneException)) throw thrown;
     }
   };
 }

@@ -11,11 +11,13 @@ const IDLE = { serverTimeMs: 0, configurationVersion: 1, commandsWaiting: 0, nex
 
 function open() {
   const cp = memoryControlPlane({ nowMs: () => 1_000_000 });
-  const connections = new Set<string>();
-  const push = new PushChannel(cp.records, "wss://push.example", async (id) => connections.has(id));
+  const posted: string[] = [];
+  const push = new PushChannel(cp.records, "wss://push.example", async (id) => {
+    posted.push(id);
+  });
   const report = (...problems: NodeProblem[]) =>
     announceWork({ ...cp, push }, NODE, { problems }, IDLE);
-  return { cp, connections, push, report };
+  return { cp, posted, push, report };
 }
 
 test("a connected node keeps its interval, and is still told of a query", async () => {
@@ -33,18 +35,10 @@ test("a node that reports a blocked WebSocket gets a short interval", async () =
   expect(await report(problem)).toMatchObject({ nextReportMs: 3_000 });
 });
 
-test("an older agent gets a short interval until it connects, and while messages fail", async () => {
-  const { connections, push, report } = open();
-  const interval = async () => (await report()).nextReportMs;
-  expect(await interval()).toBe(3_000);
-  await push.register(NODE, "first");
+test("a message goes to the node's latest connection", async () => {
+  const { posted, push } = open();
   await push.wake(NODE);
-  expect(await interval()).toBe(3_000);
-  connections.add("first");
+  for (const connectionId of ["first", "second"]) await push.register(NODE, connectionId);
   await push.wake(NODE);
-  expect(await interval()).toBe(30_000);
-  connections.clear();
-  await push.wake(NODE);
-  await push.register(NODE, "second");
-  expect(await interval()).toBe(30_000);
+  expect(posted).toEqual(["second"]);
 });

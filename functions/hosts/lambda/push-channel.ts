@@ -8,13 +8,9 @@ import type { SignedBy } from "../../access/nodes/request-signature.ts";
 import { Collection } from "../../state/collection.ts";
 import type { RecordStore } from "../../state/ports.ts";
 
-const Connection = z.object({
-  connectionId: z.string(),
-  /** The last message was not delivered. Since 0.6.0. */
-  isGone: z.optional(z.boolean()),
-});
-/** Returns false if the connection is closed. */
-export type PostToConnection = (connectionId: string) => Promise<boolean>;
+const Connection = z.object({ connectionId: z.string() });
+/** Ignores a closed connection. */
+export type PostToConnection = (connectionId: string) => Promise<void>;
 
 export class PushChannel {
   readonly url: string;
@@ -32,18 +28,9 @@ export class PushChannel {
     return (await this.#connections.change(clusterId, nodeId, () => ok({ connectionId }))).ok;
   }
 
-  async isConnected({ clusterId, nodeId }: SignedBy): Promise<boolean> {
-    const connection = await this.#connections.read(clusterId, nodeId);
-    return connection !== null && connection.value.isGone !== true;
-  }
-
   async wake({ clusterId, nodeId }: SignedBy): Promise<void> {
     const connection = await this.#connections.read(clusterId, nodeId);
-    if (connection === null) return;
-    const { connectionId, isGone: wasGone = false } = connection.value;
-    // The record stays, because a connection whose handshake is unfinished also counts as gone.
-    const isGone = !(await this.#post(connectionId));
-    if (isGone === wasGone) return;
-    await this.#connections.write(clusterId, nodeId, connection.version, { connectionId, isGone });
+    // A closed connection keeps its record, because an unfinished handshake looks the same.
+    if (connection !== null) await this.#post(connection.value.connectionId);
   }
 }

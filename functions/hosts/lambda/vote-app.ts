@@ -49,10 +49,8 @@ export function startReads(
   // A vote may carry the signatures of other nodes.
   if (moduleId !== undefined)
     return [...common, cp.nodes.list(clusterId), arbiter.record(clusterId, moduleId)];
-  const work = [readActivity(cp, clusterId), pendingQueries(cp, signer, true)];
-  const report = path.endsWith("/report")
-    ? [cp.reports.read(clusterId, nodeId), Promise.resolve(cp.push?.isConnected(signer))]
-    : [];
+  const work = [readActivity(cp, clusterId), pendingQueries(cp, signer)];
+  const report = path.endsWith("/report") ? [cp.reports.read(clusterId, nodeId)] : [];
   return [...common, ...report, cp.nodes.read(clusterId, nodeId), ...work];
 }
 

@@ -74,15 +74,14 @@ export async function readBackups(
 function mergeAnswers(
   answers: readonly { readonly nodeId: string; readonly value: ReadAnswer }[],
 ): ListedBackup[] {
-  const rank = ({ isOrdered }: ReadAnswer): number => (isOrdered ? 0 : 1);
   let merged: ListedBackup[] = [];
-  for (const { nodeId, value } of answers.toSorted((a, b) => rank(a.value) - rank(b.value))) {
+  for (const { nodeId, value } of answers) {
     const known = new Map(merged.map((backup) => [backup.id, backup]));
     const { backups = [] } = value;
     for (const { id, window, isBase } of backups) {
       const listed = known.get(id);
       listed?.nodes.push(nodeId);
-      // One node may have read the repository later, or run a release without continuous backups.
+      // One node may have read the repository later.
       if (listed && isBase) listed.isBase = true;
       if (listed && window && window.toMs > (listed.window?.toMs ?? 0)) listed.window = window;
     }

@@ -1,13 +1,12 @@
 /** Turns a user's or a job's command into an operation. The caller has checked the role. */
 
 import { commandName, restoreOfReason } from "#model/backup/restore-reason.ts";
-import { agentSupports } from "#model/contract/agent/capabilities.ts";
 import type { CommandRequest, Operation } from "#model/contract/agent/commands.ts";
 import type { ClusterSettings, ModuleEntry } from "#model/contract/cluster/configuration.ts";
 import type { ApiFailure } from "#model/contract/errors.ts";
 import type { PossibleLoss } from "#model/quorum/possible-loss.ts";
 import { highestEpoch } from "#model/quorum/recover-record.ts";
-import { ok, type Result } from "#model/shared/result.ts";
+import { err, ok, type Result } from "#model/shared/result.ts";
 import { balancerOf, balancerProblems } from "#model/states/balancer-probes.ts";
 import { copiesDiffer } from "#model/states/copies-differ.ts";
 import { copyDoubt } from "#model/states/copy-doubt.ts";
@@ -18,6 +17,7 @@ import type { Arbiter } from "../../witness/arbiter/step.ts";
 import { currentReport } from "../../witness/current-report.ts";
 import { isReportStale } from "../../witness/reports.ts";
 import type { ValidateModule } from "../configuration/configure.ts";
+import { releaseRefusal, UNGATED_COMMANDS } from "../configuration/release-refusal.ts";
 import { lossOf } from "../status/loss-view.ts";
 import { beginVersionChange } from "../versions/version-change.ts";
 import { cancelOpposites } from "./earlier-commands.ts";
@@ -44,6 +44,9 @@ export async function issueCommand(
   const fingerprint = requestHash(moduleId, request);
   // A retry skips validation, because the module's state may have changed since the first request.
   const existing = await cp.operations.read(clusterId, id);
+  const isGated = existing === null && !UNGATED_COMMANDS.has(request.kind);
+  const refusal = isGated ? await releaseRefusal(cp, clusterId) : null;
+  if (refusal !== null) return err(refusal);
   const record = await deps.arbiter.record(clusterId, moduleId);
   const plan = planCommand(
     found.module,
@@ -128,12 +131,6 @@ async function observeNodes(
     difference: copiesDiffer(nodes)?.text ?? null,
     isUnreachable: (nodeId) => isUnreachable(reports, witness?.inSync, nodeId, nowMs),
     isLostByPeer: (nodeId) => currentReport(reports, nodeId, nowMs) === null,
-    reportsAside: (nodeId) =>
-      nodes.some((node) => node.nodeId === nodeId && node.report?.aside !== undefined),
-    canRepair: (nodeId) =>
-      listed.some(({ id, value }) => id === nodeId && agentSupports(value.report, "repair")),
-    reportsCheckers: (nodeId) =>
-      nodes.some((node) => node.nodeId === nodeId && node.report?.checkers !== undefined),
     isPatching: (nodeId) =>
       reports.get(nodeId)?.report.patch?.state === "running" &&
       nodes.some((node) => node.nodeId === nodeId && node.report?.machine?.isRunning === true),

@@ -71,20 +71,18 @@ describe("a command", () => {
     expect(confirmed).toMatchObject({ ok: true, value: { node: "node2" } });
   });
 
-  test("sends a repair to the primary, if both nodes are in sync and support it", () => {
+  test("sends a repair to the primary, if both nodes are in sync", () => {
     const request: CommandRequest = { kind: "repair", dataFrom: "node2", paths: ["/srv/a"] };
     expect(plan(request)).toEqual({ ok: true, value: { phases: [["node1"]] } });
     const refusals = [
       plan({ kind: "repair", dataFrom: "node2" }),
       plan({ ...request, dataFrom: "node3" }),
       plan(request, shop, { ...record, inSync: ["node1"] }),
-      planCommand(shop, record, request, { ...HEALTHY, canRepair: (node) => node === "node1" }),
     ];
     expect(refusals.map((planned) => planned.ok || planned.error.message)).toEqual([
       "repair needs paths, and the node with the correct version",
       "node3 is not a node of module shop",
       "node2 is down or not in sync",
-      "node2 does not support repairs",
     ]);
   });
 

@@ -2,7 +2,6 @@
  * Plans which nodes run a command and in which order, or refuses it. Pure. These checks only give
  * the user an early, clear error: the nodes enforce safety through the quorum protocol.
  */
-import { unmanagedRemedy } from "#model/contract/agent/capabilities.ts";
 import type { CommandRequest } from "#model/contract/agent/commands.ts";
 import type { ModuleEntry } from "#model/contract/cluster/configuration.ts";
 import { type ApiFailure, failure, invalidField } from "#model/contract/errors.ts";
@@ -27,12 +26,6 @@ export interface NodeObservations {
   isUnreachable(nodeId: string): boolean;
   /** Its peer has lost the node, which shows several seconds before `isUnreachable`. */
   isLostByPeer?(nodeId: string): boolean;
-  /** False for an agent that is too old to know the `checker` commands. */
-  reportsCheckers?(nodeId: string): boolean;
-  /** False for an agent that is too old to know the `aside` commands. */
-  reportsAside?(nodeId: string): boolean;
-  /** False for an agent that is too old to know the `repair` command. */
-  canRepair?(nodeId: string): boolean;
   /** The node runs this module as a machine, and a step of a patch. */
   isPatching?(nodeId: string): boolean;
   problemsOf?(nodeId: string): readonly NodeProblem[];
@@ -172,12 +165,10 @@ function planChecker(
 ): Result<CommandPlan, ApiFailure> {
   if (checker === undefined) return err(invalidField("checker", `${kind} needs a checker`));
   const nodes = node === undefined ? module.nodes : [node];
-  const unable = nodes.find(
-    (id) => observed.isUnreachable(id) || observed.reportsCheckers?.(id) === false,
-  );
+  const unable = nodes.find((id) => observed.isUnreachable(id));
   if (unable === undefined) return ok({ phases: [nodes] });
-  const remedy = "start or upgrade its agent, or select another node with --node";
-  return err(failure("refused", `${unable} does not report its checkers`, remedy));
+  const remedy = "start its agent, or select another node with --node";
+  return err(failure("refused", `${unable} is unreachable`, remedy));
 }
 
 function planAside(
@@ -186,10 +177,8 @@ function planAside(
   observed: NodeObservations,
 ): Result<CommandPlan, ApiFailure> {
   if (node === undefined) return err(invalidField("node", `${kind} needs a node`));
-  if (observed.isUnreachable(node) || observed.reportsAside?.(node) === false) {
-    const text = `${node} does not report its set-aside files`;
-    return err(failure("refused", text, "start or upgrade its agent"));
-  }
+  if (observed.isUnreachable(node))
+    return err(failure("refused", `${node} is unreachable`, "start its agent"));
   if (kind === "aside-purge" && confirm !== module.id) {
     const remedy = `repeat with the module's name as confirmation: ${module.id}`;
     return err(failure("refused", "a purge deletes files permanently", remedy));
@@ -218,14 +207,10 @@ function planRepair(
   const absent = module.nodes.find(
     (id) => observed.isUnreachable(id) || !record?.inSync.includes(id),
   );
-  if (absent !== undefined) {
-    return err(
-      failure("refused", `${absent} is down or not in sync`, "start it, and wait for its resync"),
-    );
-  }
-  const older = module.nodes.find((id) => observed.canRepair?.(id) === false);
-  if (older === undefined) return plan;
-  return err(failure("refused", `${older} does not support repairs`, unmanagedRemedy(older)));
+  if (absent === undefined) return plan;
+  return err(
+    failure("refused", `${absent} is down or not in sync`, "start it, and wait for its resync"),
+  );
 }
 
 /** Freezes a secondary's copy, so that it can be read consistently. */

@@ -1,7 +1,7 @@
 import { runningOperations } from "../../state/commands/operation-activity.ts";
 import { beginAllSteps } from "../../state/commands/operations.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";
-import { readReports } from "../../state/versions/older-agents.ts";
+import { readReports } from "../../state/versions/node-versions.ts";
 import { witnessRows } from "../../witness/arbiter/outbox.ts";
 import { currentReport } from "../../witness/current-report.ts";
 

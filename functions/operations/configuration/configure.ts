@@ -77,7 +77,7 @@ export async function putCluster(
   validate: ValidateModule | null = null,
   isGlobalAdmin = true,
 ): Promise<Result<ClusterRecord, ApiFailure>> {
-  const conflict = validate && (await moduleConflict(cp, validate, clusterId, request));
+  const conflict = validate && (await settingsConflict(cp, validate, clusterId, request));
   if (conflict !== null) return err(conflict);
   const revoked = (await cp.deletedClusters.read(EVERYWHERE, clusterId))?.value.revoked;
   const changed = await changeClusterIfDifferent(cp, clusterId, (current) => {
@@ -107,18 +107,19 @@ export async function validateCluster(
   validate: ValidateModule,
   isGlobalAdmin: boolean,
 ): Promise<Result<ClusterSettings, ApiFailure>> {
-  const conflict = await moduleConflict(cp, validate, clusterId, request);
+  const conflict = await settingsConflict(cp, validate, clusterId, request);
   if (conflict !== null) return err(conflict);
   const current = (await cp.clusters.read(EVERYWHERE, clusterId))?.value ?? null;
   return requestedSettings(clusterId, current, request, isGlobalAdmin);
 }
 
-const moduleConflict = async (
+const settingsConflict = async (
   cp: ControlPlane,
   validate: ValidateModule,
   clusterId: string,
   request: ClusterRequest,
 ): Promise<ApiFailure | null> =>
+  (await releaseRefusal(cp, clusterId)) ??
   (await timerConflict(cp, validate, clusterId, request)) ??
   (await driverConflict(cp, validate, clusterId, request));
 
@@ -171,12 +172,12 @@ function requestedSettings(
   return problem === null ? ok(settings) : err(problem);
 }
 
-/** Refuses a timer profile that contradicts a module's `<heart>`, or that an agent cannot apply. */
+/** Refuses a timer profile that contradicts a module's `<heart>`. */
 async function timerConflict(
   cp: ControlPlane,
   validate: ValidateModule,
   clusterId: string,
-  { timers, requireLiveTimers }: ClusterRequest,
+  { timers }: ClusterRequest,
 ): Promise<ApiFailure | null> {
   const current = (await cp.clusters.read(EVERYWHERE, clusterId))?.value;
   if (timers === undefined || current === undefined || current.settings.timers === timers)
@@ -192,10 +193,7 @@ async function timerConflict(
       "change the module's <heart> settings, or keep the current profile",
     );
   }
-  const mirrorNodes = current.modules.flatMap(({ mode, nodes }) =>
-    mode === "mirror" ? nodes : [],
-  );
-  return requireLiveTimers ? await releaseRefusal(cp, clusterId, mirrorNodes) : null;
+  return null;
 }
 
 /** Refuses a change to the `arp` driver that would cut off a virtual IP on cloud VMs. */
@@ -302,6 +300,7 @@ export async function checkModule(
     : undefined;
   const before = active && (await storedConfig(cp, validate, active.sha256));
   const refusal =
+    (await releaseRefusal(cp, settings.id, nodes)) ??
     (before?.ok
       ? await creationRefusal(cp, settings.id, moduleId, before.value, validated.value.config)
       : null) ??
@@ -309,7 +308,6 @@ export async function checkModule(
     (await conflictOf(cp, validate, cluster, { id: moduleId, ...validated.value })) ??
     (await systemRefusal(cp, settings.id, nodes, validated.value.refusals)) ??
     (await cloudArpRefusal(cp, settings, { moduleId, address, nodes })) ??
-    (await releaseRefusal(cp, settings.id, nodes)) ??
     // An upgrade tries the new template while the nodes still have the old release.
     (hasMachineRuntime(validated.value.config) && !upload.dryRun
       ? await machineRefusal(cp, settings.id, nodes)

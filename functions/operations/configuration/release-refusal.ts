@@ -1,26 +1,40 @@
-import {
-  agentSupports,
-  isManagedRelease,
-  understandsPublicSettings,
-  unmanagedRemedy,
-  unmanagedText,
-} from "#model/contract/agent/capabilities.ts";
+import { agentSupports, understandsPublicSettings } from "#model/contract/agent/capabilities.ts";
+import type { CommandKind } from "#model/contract/agent/commands.ts";
 import { ByModuleSettings, type ClusterSettings } from "#model/contract/cluster/configuration.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
+import { releaseProblems } from "#model/states/release-problem.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";
+import { isReportStale } from "../../witness/reports.ts";
 
-/** An agent before 0.5.0 may accept a request for a feature that it lacks, and run it wrongly. */
+/** An operator needs these to keep a service running, and to upgrade its nodes by hand. */
+export const UNGATED_COMMANDS: ReadonlySet<CommandKind> = new Set([
+  "start",
+  "stop",
+  "restart",
+  "drain",
+  "switchover",
+  "force-primary",
+  "full-resync",
+  "verify",
+  "verify-cancel",
+  "maintenance-on",
+  "maintenance-off",
+]);
+
+/**
+ * Refuses a change or a job while the cluster has an unsupported agent, which might accept it and
+ * run it wrongly. An unreachable node may be lost and need replacing, so it counts only if it is
+ * one of the `recipients`, which get the change when they return.
+ */
 export async function releaseRefusal(
   cp: ControlPlane,
   clusterId: string,
-  nodes: readonly string[],
+  recipients: readonly string[] = [],
 ): Promise<ApiFailure | null> {
-  const old = (await cp.reports.list(clusterId)).find(
-    ({ id, value }) => nodes.includes(id) && !isManagedRelease(value.report.agentVersion),
-  );
-  if (old === undefined) return null;
-  const text = unmanagedText(old.id, old.value.report.agentVersion);
-  return failure("conflict", text, unmanagedRemedy(old.id));
+  const [problem] = (await cp.reports.list(clusterId))
+    .filter(({ id, value }) => recipients.includes(id) || !isReportStale(value, cp.clock.nowMs()))
+    .flatMap(({ id, value }) => releaseProblems(id, value.report));
+  return problem === undefined ? null : failure("conflict", problem.text, problem.remedy);
 }
 
 /** Null if the nodes can run a machine. A node without a report is left to the caller. */

@@ -13,6 +13,7 @@ import {
   whyUnsupportedFor,
 } from "#model/states/supported-actions.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";
+import { releaseRefusal } from "./release-refusal.ts";
 
 const readNodes = async (cp: ControlPlane, clusterId: string): Promise<CapableNode[]> =>
   (await cp.reports.list(clusterId)).map(({ id, value }) => ({
@@ -36,7 +37,8 @@ export const moduleActionRefusal = async (
   action: ModuleAction,
   view: ModuleView | null,
 ): Promise<ApiFailure | null> =>
-  view && refusalFor(whyUnsupportedFor(action, await readNodes(cp, clusterId), view));
+  (await releaseRefusal(cp, clusterId)) ??
+  (view && refusalFor(whyUnsupportedFor(action, await readNodes(cp, clusterId), view)));
 
 export async function playgroundRefusal(
   cp: ControlPlane,

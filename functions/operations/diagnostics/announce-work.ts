@@ -16,12 +16,8 @@ export async function announceWork(
   { problems = [] }: Pick<NodeReport, "problems">,
   answer: NodeReportAnswer,
 ): Promise<NodeReportAnswer> {
-  const [queries, lacksPush] = await Promise.all([
-    pendingQueries(cp, node, true),
-    // An agent of 0.5.0 does not report the problem, so the stored connection counts too.
-    problems.some(({ code }) => code === "pushUnavailable") ||
-      cp.push?.isConnected(node).then((isConnected) => !isConnected),
-  ]);
+  const queries = await pendingQueries(cp, node);
+  const lacksPush = problems.some(({ code }) => code === "pushUnavailable");
   const { commandsWaiting, nextReportMs } = answer;
   return {
     ...answer,

@@ -2,7 +2,6 @@
 
 import { gunzipSync } from "node:zlib";
 import type * as z from "zod/mini";
-import { agentSupports } from "#model/contract/agent/capabilities.ts";
 import {
   ANSWER_TEXT_BYTES_MAX,
   INSPECTIONS,
@@ -59,7 +58,7 @@ export async function askNode<T>(
   query: Omit<NodeQueryOptions<T>, "nodeIds">,
   nodeId: string,
 ): Promise<Result<NodeAnswer<T>, Unanswered>> {
-  const { clusterId, localCommand, signal } = query;
+  const { clusterId, localCommand, signal, resumeKey } = query;
   const missing = (reason: MissingNode["reason"], text: string) =>
     err({ nodeId, reason, text: `${nodeId} ${text}`.slice(0, 1000) });
   const fallback = localCommand === undefined ? "" : `: run ${localCommand} on that node`;
@@ -69,7 +68,6 @@ export async function askNode<T>(
     return missing("unreachable", `is unreachable${fallback}`);
   const { offsetMs, report } = record;
   const question = query.question(nodeId, offsetMs);
-  const resumeKey = agentSupports(report, "resume") ? query.resumeKey : undefined;
   const waitMs = resumeKey === undefined ? (query.waitMs ?? WAIT_MS) : WAIT_MS;
   const node = { clusterId, nodeId };
   const response = await queryAndWait(cp, node, question, waitMs, signal, resumeKey);

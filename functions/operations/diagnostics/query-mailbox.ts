@@ -89,16 +89,8 @@ export async function queryAndWait(
   }
 }
 
-/** Called for a node's poll. Answers the queries itself if the agent does not support them. */
-export async function pendingQueries(
-  cp: ControlPlane,
-  node: NodeKey,
-  isSupported: boolean,
-): Promise<NodeQuery[]> {
-  const pending = unexpired(cp, (await mailboxes(cp).read(node.clusterId, node.nodeId))?.value);
-  if (isSupported) return pending;
-  for (const { id } of pending) await storeAnswer(cp, node, { id, outcome: "unsupported" });
-  return [];
+export async function pendingQueries(cp: ControlPlane, node: NodeKey): Promise<NodeQuery[]> {
+  return unexpired(cp, (await mailboxes(cp).read(node.clusterId, node.nodeId))?.value);
 }
 
 /** Ignores an answer that is late, repeated or was never requested from this node. */

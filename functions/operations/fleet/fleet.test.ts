@@ -131,14 +131,14 @@ test("a row shows the worst backup and rehearsal of its mirrors, and the index f
       ok(
         ReportRecord.parse({
           ...record,
-          report: { ...report("SECOND", secondary), agentVersion: "0.4.0" },
+          report: { ...report("SECOND", secondary), agentVersion: "0.6.0" },
         }),
       ),
     );
     const pass = await beginIndexPass(cp, 30);
     for (const { value } of await cp.clusters.list(EVERYWHERE)) await pass.refresh(value, false);
     await pass.finish();
-    return (await fleetPage(cp, ALL, { version: "0.4.0", risk, limit: 100 })).clusters[0]
+    return (await fleetPage(cp, ALL, { version: "0.6.0", risk, limit: 100 })).clusters[0]
       ?.safeguards;
   };
   const rehearsed = (ageMs: number) => ({
@@ -151,14 +151,14 @@ test("a row shows the worst backup and rehearsal of its mirrors, and the index f
     verification: null,
   };
   expect(await rowWith({ backup, ...rehearsed(60_000) })).toMatchObject({
-    versions: ["0.0.0", "0.4.0"],
+    versions: ["0.0.0", "0.6.0"],
     backup: { state: "current", atMs },
     rehearsal: { state: "current", atMs },
   });
   expect((await fleetPage(cp, ALL, {})).riskTotals).toEqual({
     risks: { backup: 29, rehearsal: 29, alerts: 30 },
     doctor: 30,
-    versions: { "0.0.0": 30, "0.4.0": 1 },
+    versions: { "0.0.0": 30, "0.6.0": 1 },
   });
   expect(await rowWith({ backup }, "backup")).toBeUndefined();
   expect((await rowWith({}, "backup"))?.backup).toEqual({ state: "late", atMs: null });

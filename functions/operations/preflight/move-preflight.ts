@@ -201,15 +201,11 @@ export async function queryBothNodes(
   if (!checked.ok)
     return err(checked.error.isWorking ? unansweredFailure(checked.error) : [checked.error.text]);
   const { occupied, blockedPorts } = checked.value.value;
-  // An agent before 0.5.0 neither probes nor answers a probe of its heartbeat port.
-  const unreachable =
-    source.blockedPorts && blockedPorts
-      ? [
-          ...portObstacles(remaining, to, source.blockedPorts),
-          ...portObstacles(to, remaining, blockedPorts),
-        ]
-      : [];
-  const obstacles = [...unreachable, ...checked.value.value.obstacles];
+  const obstacles = [
+    ...portObstacles(remaining, to, source.blockedPorts),
+    ...portObstacles(to, remaining, blockedPorts),
+    ...checked.value.value.obstacles,
+  ];
   if (obstacles.length > 0) return err(obstacles);
   const notes: string[] = [];
   if (occupied.length > 0) {
@@ -224,7 +220,7 @@ export async function queryBothNodes(
   return ok(notes);
 }
 
-function portObstacles(from: string, to: string, ports: readonly string[]): string[] {
+function portObstacles(from: string, to: string, ports: readonly string[] = []): string[] {
   if (ports.length === 0) return [];
   return [
     `${from} cannot reach ${ports.join(", ")} on ${to} (run mirrorfarm node check on ${from} for the remedy)`,

@@ -1,9 +1,5 @@
 /** What is left of an upgrade. It is advice, because adjacent releases fail over together. */
-import {
-  agentSupports,
-  isManagedRelease,
-  unmanagedRemedy,
-} from "#model/contract/agent/capabilities.ts";
+import { agentSupports, isSupportedRelease } from "#model/contract/agent/capabilities.ts";
 import type { Preflight, PreflightFinding } from "#model/contract/diagnostics/preflight.ts";
 import { withFindings } from "#model/states/findings.ts";
 import type { JobDeps } from "../jobs/engine/job-deps.ts";
@@ -11,7 +7,6 @@ import { type Survey, surveyCluster } from "../jobs/kinds/upgrade/survey-cluster
 
 function upgradeRemedy(clusterId: string, reports: Survey["reports"]): string {
   for (const [nodeId, { report }] of reports) {
-    if (!isManagedRelease(report.agentVersion)) return unmanagedRemedy(nodeId);
     if (!agentSupports(report, "patch"))
       return `upgrade by hand, because ${nodeId} does not run its agent as a systemd service on Linux`;
   }
@@ -28,6 +23,11 @@ export async function withUpgradeFindings(
   if (survey === null) return preflight;
   const { cluster, reports, pending, obstacles } = survey;
   const nodes = cluster.modules[0]?.nodes ?? [];
+  // Such a node has a problem of its own, whose remedy comes first.
+  const isUnsupported = [...reports].some(
+    ([id, { report }]) => nodes.includes(id) && !isSupportedRelease(report.agentVersion),
+  );
+  if (isUnsupported) return preflight;
   const command = upgradeRemedy(clusterId, reports);
   const findings = pending.flatMap(({ kind, subject, text }): PreflightFinding[] => {
     const isModule = kind === "template" || kind === "edited";

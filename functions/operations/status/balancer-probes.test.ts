@@ -16,7 +16,7 @@ const NEVER = { port: 9010, silentMs: 91_000 };
 const STOPPED = { ...PROBED, silentMs: 91_000 };
 const JUST_STARTED = { port: 9010, silentMs: 3_000 };
 const OFF = { port: null, silentMs: 3_000 };
-const OLD_AGENT = undefined;
+const UNREPORTED = undefined;
 
 const endpoints = [{ module: "shop", host: "10.0.0.50", ports: [80], isPublic: false }];
 const CLOUD: ClusterRequest = { addressDriver: "none", endpoints };
@@ -91,7 +91,7 @@ test.each([
   ["it reaches one node", CLOUD, [PROBED, STOPPED], "Unprotected", "failed", 1],
   ["it reaches none", CLOUD, [NEVER, NEVER], "Unprotected", "failed", 2],
   ["an agent has just started", CLOUD, [PROBED, JUST_STARTED], "Unprotected", "unknown", 1],
-  ["an agent is of 0.5.0", CLOUD, [PROBED, OLD_AGENT], "Protected", "unknown", 0],
+  ["an agent reports no health checks", CLOUD, [PROBED, UNREPORTED], "Protected", "unknown", 0],
   ["the operator's balancer reaches no node", OWN, [NEVER, NEVER], "Protected", "unknown", 2],
   ["the module has no address", UNLISTED, [NEVER, NEVER], "Protected", "none", 0],
   ["arp is set, and no balancer appears", {}, [NEVER, NEVER], "Protected", "none", 0],
@@ -103,8 +103,8 @@ test.each([
   expect(red).toHaveLength(failures);
 });
 
-test("nodes of 0.5.0 stay Protected, and doctor is inconclusive", async () => {
-  const seen = await (await start(CLOUD)).seenAfter([OLD_AGENT, OLD_AGENT]);
+test("nodes that report no health checks stay Protected, and doctor is inconclusive", async () => {
+  const seen = await (await start(CLOUD)).seenAfter([UNREPORTED, UNREPORTED]);
   expect(seen).toMatchObject({ red: [], green: [], module: { health: "Protected" } });
   expect(seen.module.address.state).toBe("unknown");
   expect(seen.unknown).toHaveLength(2);

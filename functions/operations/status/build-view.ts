@@ -21,6 +21,7 @@ import { markSuperseded } from "#model/states/freshness.ts";
 import { lostWritesProblems } from "#model/states/lost-writes.ts";
 import { newerCopyText } from "#model/states/newer-copy.ts";
 import { problemsIn, problemsOf, withoutSymptoms } from "#model/states/problems.ts";
+import { releaseProblems } from "#model/states/release-problem.ts";
 import { reportedHealth } from "#model/states/reported-health.ts";
 import { withSafeAdvice } from "#model/states/safe-advice.ts";
 import { isSimulatedNode, sharedHostProblem } from "#model/states/shared-host.ts";
@@ -80,7 +81,8 @@ function nodePart(source: ViewSource, id: string, addresses: Record<string, stri
   const identity = source.nodes.get(id);
   const report = source.reports.get(id);
   const current = currentReport(source.reports, id, source.nowMs);
-  const problems = current?.problems ?? [];
+  const problems =
+    current === null ? [] : [...releaseProblems(id, current), ...(current.problems ?? [])];
   return {
     part: "node",
     id,
@@ -221,7 +223,8 @@ function moduleOnNode(source: ViewSource, entry: ModuleEntry, nodeId: string): M
   const record = source.reports.get(nodeId);
   const report = record?.report.modules.find((module) => module.moduleId === moduleId) ?? null;
   const current = currentReport(source.reports, nodeId, source.nowMs);
-  const problems = current === null ? [] : [...problemsIn(current, moduleId)];
+  const problems =
+    current === null ? [] : [...releaseProblems(nodeId, current), ...problemsIn(current, moduleId)];
   const vip = { moduleId, address: report?.vips[0]?.address };
   const arp = current && cloudArpProblem(source.cluster.settings, vip, nodeId, current);
   if (arp) problems.push(arp);

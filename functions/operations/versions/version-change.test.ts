@@ -36,7 +36,6 @@ const stepsOf = async (body: object) =>
 const view = async () => ModuleView.parse((await server.admin("GET", MODULE)).json);
 const preview = (query: string) => server.admin("GET", `${MODULE}/version-change?${query}`);
 
-/** Reports like an older agent: with a version number and no archive hash. */
 const sendReport = (node: TestNode, changes: Partial<ModuleReport> = {}) =>
   node.report(report(node === node1 ? "PRIM" : "SECOND", changes));
 async function versionSentToNodes(): Promise<number | undefined> {
@@ -99,16 +98,12 @@ test.each([
   },
 );
 
-test("a stop and start applies the pending version, and an older agent starts only after installing it", async () => {
-  const startsOfNode1 = async () => {
-    const response = await node1.call("GET", "/v1/nodes/self/commands?waitMs=0");
-    return NodeCommands.parse(response.json).commands.filter(({ kind }) => kind === "start");
-  };
+test("a stop and start applies the pending version", async () => {
   await command({ kind: "stop" });
   await command({ kind: "start" });
-  expect(await startsOfNode1()).toEqual([]);
-  await sendReport(node1, { state: "STOP", configurationVersion: 2 });
-  expect(await startsOfNode1()).toMatchObject([{ applies: { version: 2 } }]);
+  const response = await node1.call("GET", "/v1/nodes/self/commands?waitMs=0");
+  const starts = NodeCommands.parse(response.json).commands.filter(({ kind }) => kind === "start");
+  expect(starts).toMatchObject([{ applies: { version: 2 } }]);
 });
 
 test("a start that keeps the version leaves the pending one, and a later start applies it", async () => {

@@ -11,7 +11,7 @@ import { capacityProblem, dropSteps, type Plan } from "../../state/commands/oper
 import type { ControlPlane } from "../../state/control-plane.ts";
 import type { ClusterRecord } from "../../state/records.ts";
 import { archiveOn, areNodesAhead, moduleReportOf } from "../../state/versions/node-versions.ts";
-import { readReports } from "../../state/versions/older-agents.ts";
+import { readReports } from "../../state/versions/node-versions.ts";
 import { historyOf, newestOf, withActive } from "../../state/versions/version-history.ts";
 import { witnessRows } from "../../witness/arbiter/outbox.ts";
 import { isUnreachable } from "../commands/unreachable.ts";

@@ -11,7 +11,7 @@ import type { OperationRecord } from "../records.ts";
 
 /** Longer than any function runs between {@link markBusy} and storing its operation. */
 const BUSY_MS = 60_000;
-/** The mark expires, because the previous release creates operations without clearing it. */
+/** The mark expires, so a wrong one cannot hide a cluster's operations forever. */
 const IDLE_MS = 3_600_000;
 const ID = "operations";
 

@@ -22,7 +22,6 @@ import { dependsOnEpoch } from "#model/states/command-epoch.ts";
 import type { ControlPlane } from "../control-plane.ts";
 import type { OperationRecord } from "../records.ts";
 import { clusterTopic, nodeTopic } from "../signals.ts";
-import { awaitsInstallation } from "../versions/older-agents.ts";
 import { markBusy, runningOperations } from "./operation-activity.ts";
 
 /** Time for a node to start a step, measured from the start of its phase. */
@@ -155,15 +154,11 @@ export async function pendingCommands(
     .map(({ value }) => advance(value.operation, cp.clock.nowMs()))
     .filter((operation) => operation.state === "running")
     .sort((a, b) => a.createdAtMs - b.createdAtMs || (a.id < b.id ? -1 : 1));
-  const commands: NodeCommand[] = [];
-  for (const operation of operations) {
-    const { applies, moduleId } = operation;
-    for (const step of openSteps(operation).filter((candidate) => candidate.nodeId === nodeId)) {
-      if (applies && (await awaitsInstallation(cp, clusterId, moduleId, step))) continue;
-      commands.push(asCommand(operation, step, cp.clock.nowMs()));
-    }
-  }
-  return commands;
+  return operations.flatMap((operation) =>
+    openSteps(operation)
+      .filter((step) => step.nodeId === nodeId)
+      .map((step) => asCommand(operation, step, cp.clock.nowMs())),
+  );
 }
 
 function asCommand(operation: Operation, step: OperationStep, nowMs: number): NodeCommand {

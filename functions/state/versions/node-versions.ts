@@ -1,8 +1,9 @@
-/** Which version each node runs, according to its last report. Pure. */
+/** Which version each node runs, according to its last report. */
 
 import type { ModuleReport } from "#model/contract/agent/report.ts";
 import type { ModuleEntry } from "#model/contract/cluster/configuration.ts";
 import type { ModuleVersions, NodeVersion } from "#model/contract/cluster/versions.ts";
+import type { ControlPlane } from "../control-plane.ts";
 import type { ReportRecord } from "../records.ts";
 import { historyOf, newestOf, type VersionedCluster } from "./version-history.ts";
 
@@ -11,10 +12,17 @@ export interface VersionSource {
   readonly reports: ReadonlyMap<string, ReportRecord>;
 }
 
+export async function readReports(
+  cp: ControlPlane,
+  clusterId: string,
+): Promise<ReadonlyMap<string, ReportRecord>> {
+  return new Map((await cp.reports.list(clusterId)).map(({ id, value }) => [id, value]));
+}
+
 export const moduleReportOf = (record: ReportRecord | undefined, id: string): ModuleReport | null =>
   record?.report.modules.find(({ moduleId }) => moduleId === id) ?? null;
 
-/** The hash of a node's archive, if known. Older agents report only the version number. */
+/** The hash of a node's archive, if known. A stored report may have only the version number. */
 export function archiveOn(
   { cluster, reports }: VersionSource,
   active: ModuleEntry,
@@ -27,11 +35,7 @@ export function archiveOn(
     archiveSha256 ??
     [active, ...historyOf(cluster, active).earlier].find(
       ({ version }) => version === configurationVersion,
-    )?.sha256 ??
-    [...reports.values()]
-      .map((record) => moduleReportOf(record, active.id))
-      .find((other) => other?.configurationVersion === configurationVersion && other.archiveSha256)
-      ?.archiveSha256
+    )?.sha256
   );
 }
 

@@ -263,7 +263,7 @@ function withoutRecovered(before: readonly EventRecord[]): readonly EventRecord[
     const later = before.slice(index + 1).filter(({ nodeId }) => nodeId === event.nodeId);
     if (event.kind === "peerLost") return !later.some(({ kind }) => kind === "peerLost");
     if (event.kind !== "actionTaken" || data(event)["action"] !== "restart") return true;
-    // An agent of 0.2.0 sends no `serviceUp` after a restart in place.
+    // The stored events of 0.2.0 have no `serviceUp` after a restart in place.
     return !later.some((other) => other.kind === "resourceChanged" && data(other)["to"] === "up");
   });
 }

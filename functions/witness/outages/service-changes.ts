@@ -43,20 +43,6 @@ export function serviceChanges(received: ReceivedReport, moduleId: string): Serv
       .filter((event) => event.moduleId === moduleId)
       .flatMap((event) => changesOf(nodeId, event)),
   );
-  // Agents of 0.2.0 log no service events, so derive the changes from their readiness.
-  if (
-    module !== undefined &&
-    module.probes === undefined &&
-    isReady(module) !== isReady(previous)
-  ) {
-    const atMs = current.receivedAtMs;
-    const cause = `the application was not ready on ${nodeId}`;
-    changes.push(
-      isReady(module)
-        ? { kind: "began", nodeId, atMs, id: `${atMs}` }
-        : { kind: "ended", nodeId, atMs, cause },
-    );
-  }
   return changes;
 }
 

@@ -3,23 +3,22 @@ import {
   agentSupports,
   DATA_ANNOUNCEMENT,
   dataCapabilities,
-  isSupportedPeer,
+  isSupportedRelease,
 } from "./capabilities.ts";
 import { NodeReport } from "./report.ts";
 
-test("only peers before 0.4.0 are unsupported", () => {
-  const releases = ["0.1.0", "0.3.9", "0.4.0", "0.10.0", "1.0.0"];
-  expect(releases.filter(isSupportedPeer)).toEqual(["0.4.0", "0.10.0", "1.0.0"]);
+test("only releases before 0.6.0 are unsupported", () => {
+  const releases = ["0.1.0", "0.5.9", "0.6.0", "0.10.0", "1.0.0"];
+  expect(releases.filter(isSupportedRelease)).toEqual(["0.6.0", "0.10.0", "1.0.0"]);
 });
 
 test.each([
   [{}, false],
-  [{ canArchive: true }, false],
-  [{ capabilities: ["ofALaterRelease", "archive"] }, true],
-])("an agent that reports %j supports the archive: %s", (fields, isSupported) => {
-  const ids = { agentVersion: "0.4.0", bootId: "b", instanceId: "i", sentAtMs: 0 };
+  [{ capabilities: ["ofALaterRelease", "backups"] }, true],
+])("an agent that reports %j supports backups: %s", (fields, isSupported) => {
+  const ids = { agentVersion: "0.6.0", bootId: "b", instanceId: "i", sentAtMs: 0 };
   const report = NodeReport.parse({ ...ids, modules: [], links: [], events: [], ...fields });
-  expect(agentSupports(report, "archive")).toBe(isSupported);
+  expect(agentSupports(report, "backups")).toBe(isSupported);
 });
 
 test.each([

@@ -8,62 +8,40 @@ const MINOR_RELEASE = /^0\.([1-9]\d*)\./u;
 const isAtLeast = (release: string, minor: number): boolean =>
   Number(MINOR_RELEASE.exec(release)?.[1] ?? minor) >= minor;
 
-/** Earlier releases have the same protocol number, but lack messages that this release requires. */
-export const isSupportedPeer = (release: string): boolean => isAtLeast(release, 4);
+/**
+ * The one gate for old agents. Earlier releases have the same protocol number, so the control plane
+ * still gives them votes and leases, and moves their addresses. It refuses changes and jobs
+ * (functions/operations/configuration/release-refusal.ts), and an agent refuses them as peers.
+ */
+export const isSupportedRelease = (release: string): boolean => isAtLeast(release, 6);
 
-export const tooOldText = (node: string, release = "an old release"): string =>
-  `${node} runs ${release}, which cannot work with this release: upgrade ${node} to 0.4.0 first, one release at a time`;
+export const unsupportedText = (node: string, release: string): string =>
+  `${node} runs Mirrorfarm ${release}, which is no longer supported`;
 
-/** The control plane still votes for an earlier agent, but gives it no module version and no job. */
-export const isManagedRelease = (release: string): boolean => isAtLeast(release, 5);
+/** For a peer, which gets the cause and the remedy as one text. */
+export const tooOldText = (node: string, release = "before 0.6.0"): string =>
+  `${unsupportedText(node, release)}: upgrade ${node} to 0.6.0 first, one release at a time`;
 
 /** An earlier agent reads by-module settings with `public` as if they listed no module. */
 export const understandsPublicSettings = (release: string): boolean => isAtLeast(release, 7);
 
-export const unmanagedText = (node: string, release: string): string =>
-  `${node} runs Mirrorfarm ${release}, but this control plane needs 0.5.0 or later`;
-
-export const unmanagedRemedy = (node: string): string =>
-  `install 0.5.0 on ${node} by hand, one release at a time (see the guide Upgrade Mirrorfarm)`;
-
 export type AgentCapability =
-  /** Secret parameters in a module. */
-  | "secrets"
-  /** Changes a running mirror's timer profile. */
-  | "liveTimers"
-  /** The settings VHOST_UNITS and SEND_FROM_VIP. */
-  | "identity"
-  | "singleFiles"
-  | "repair"
+  /** `AGENT_CAPABILITIES` and `restoreChecks` are announced only for a control plane of 0.6.0. */
+  | ("repair" | "resume" | "restoreChecks")
   | "patch"
-  /** The patch action `package`, and versions that nodes take in turn. */
-  | "upgrade"
   /** Patches a machine, also in a rehearsal. */
   | "machinePatch"
   | "backups"
-  /** Continuous backups, partial restores, undo, and holds on the backups that an undo needs. */
-  | "archive"
-  /** Dry runs of a restore on the node, and `--discard`. */
-  | "restoreChecks"
   | "rehearsal"
   /** Offers an application's manifest, and brings its node to another's. */
   | "manifest"
-  /** Continues an inspection for a query with the same `resumeKey`. */
-  | "resume"
   /** Moves its system into a machine, or is the standby of one. Since 0.7.0, the agent runs it. */
   | "machineRuntime"
   /** Shares its machine with the other node, and changes nothing outside its own folders. */
   | "playground";
 
-/** Every agent of this release has these. The others come with its tasks. A control plane of 0.5.0 checks them. */
-export const AGENT_CAPABILITIES: readonly AgentCapability[] = [
-  "secrets",
-  "liveTimers",
-  "identity",
-  "singleFiles",
-  "repair",
-  "resume",
-];
+/** Every agent has these. The others come with its tasks. */
+export const AGENT_CAPABILITIES: readonly AgentCapability[] = ["repair", "resume"];
 
 export const agentSupports = (
   report: Pick<NodeReport, "capabilities">,

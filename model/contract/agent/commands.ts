@@ -131,7 +131,7 @@ export const COMMANDS_PER_POLL_MAX = 32;
 export const NodeCommandsQuery = z.object({
   known: z.optional(z.string().check(z.maxLength(4000))),
   waitMs: z.optional(z.coerce.number().check(z.minimum(0), z.maximum(30_000))),
-  /** Set by agents that answer queries (node-queries.ts). */
+  /** Always set, because a control plane of 0.6.0 otherwise sends no queries (node-queries.ts). */
   queries: z.optional(z.literal("1")),
 });
 export const NodeCommands = z.object({

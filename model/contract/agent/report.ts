@@ -62,7 +62,7 @@ export const QuorumFacts = z.object({
   stranded: z.optional(Stranded),
   /** A failover rule keeps the application stopped on this node. */
   blocked: z.optional(z.boolean()),
-  /** A change of role in progress on this node; absent from older agents. */
+  /** A change of role in progress on this node. */
   transition: z.optional(z.nullable(z.enum(["checking", "promoting", "handingOver", "stopping"]))),
   /** Changed by a forced promotion. Equal epochs with different ids hold divergent data. */
   historyId: z.optional(z.nullable(Id)),
@@ -123,19 +123,18 @@ export const ReplicationFacts = z.object({
   halfWritten: z.optional(z.boolean()),
   /** When that resync began, if force-primary can return the copy to its state before. */
   fallbackAtMs: z.optional(UnixMs),
-  /** A `CopyEvidence` (model/quorum/copy-evidence.ts); absent from older agents. */
+  /** A `CopyEvidence` (model/quorum/copy-evidence.ts). */
   copy: z.optional(Word),
   /** Last primary only: by path, as model/directories/reported-identity.ts encodes them. */
   identities: z.optional(z.record(z.string(), Sentence)),
   /** When this copy was last known to be current, by this node's clock. */
   currentAtMs: z.optional(UnixMs),
-  /** The module's `<rfs sync>`, or `MACHINE_SYNC`; absent from older agents. */
+  /** The module's `<rfs sync>`, or `MACHINE_SYNC`. */
   sync: z.optional(Word),
   /** Null until two reports have been made as primary. */
   traffic: z.optional(z.nullable(ReplicationTraffic)),
   /** Since when the copies have been in sync; null if they are not. */
   attachedSinceMs: z.optional(z.nullable(UnixMs)),
-  /** Absent from older agents. */
   comparison: z.optional(ComparisonFacts),
   /** As primary: the changes made without the peer, and the bytes that they wrote. */
   alone: z.optional(z.object({ changes: Count, bytes: Count })),
@@ -222,7 +221,7 @@ export const FINDINGS_MAX = 100;
 
 export const ModuleReport = z.object({
   moduleId: ModuleName,
-  /** A mirror's other node. Older agents omit it, and have only one peer. */
+  /** A mirror's other node. */
   peer: z.optional(NodeName),
   mode: z.enum(["mirror", "farm", "light"]),
   state: ModuleStateWord,
@@ -239,7 +238,7 @@ export const ModuleReport = z.object({
   checkers: z.optional(z.array(CheckerFacts).check(z.maxLength(RESOURCES_MAX))),
   /** Configuration version that runs (or is installed and stopped); 0 before the first. */
   configurationVersion: Count,
-  /** Hash of that version's archive; absent from older agents. */
+  /** Hash of that version's archive. */
   archiveSha256: z.optional(Sha256Hex),
   /** Present if that version comes from a template of an earlier release. Since 0.5.0. */
   earlierTemplate: z.optional(EarlierTemplate),
@@ -253,9 +252,8 @@ export const ModuleReport = z.object({
   stoppedByJob: z.optional(Id),
   /** Present during `replication hold`. */
   heldUntilMs: z.optional(UnixMs),
-  /** Mirrors only: the timer profile in use. Absent if the agent cannot change it while running. */
+  /** Mirrors only: the timer profile in use. */
   timers: z.optional(Word),
-  /** Absent from agents that neither probe nor send `serviceUp`. */
   probes: z.optional(z.array(ProbeFacts).check(z.maxLength(NODES_MAX))),
   /** Since 0.6.0. */
   balancerProbes: z.optional(BalancerProbes),
@@ -310,6 +308,7 @@ export const BackupRun = z.extend(PatchRun, {
 });
 export type BackupRun = z.infer<typeof BackupRun>;
 
+/** A field that an earlier release lacks stays optional, because each node's last report is stored. */
 export const NodeReport = z.object({
   agentVersion: Word,
   /** Read it with `agentSupports`. */
@@ -343,8 +342,6 @@ export const NodeReport = z.object({
   oldProcesses: z.optional(z.array(Word).check(z.maxLength(8))),
   /** The latest backup orders of this agent process. Absent if the node cannot take backups. */
   backupRuns: z.optional(z.array(BackupRun).check(z.maxLength(BACKUP_RUNS_MAX))),
-  /** The capability `archive`, for a control plane of 0.4.0. */
-  canArchive: z.optional(z.boolean()),
   /** Since 0.4.0. */
   usage: z.optional(NodeUsage),
   events: z.array(EventDraft).check(z.maxLength(EVENTS_PER_REPORT_MAX)),

@@ -311,7 +311,7 @@ export const ClusterRequest = z.object({
   networks: z.optional(z.array(Word).check(z.minLength(1), z.maxLength(8))),
   nodes: z.optional(z.array(ClusterNode).check(z.maxLength(NODES_MAX))),
   timers: z.optional(TimerProfile),
-  /** Refuse a new profile that an agent would apply only at its next restart. */
+  /** Has no effect. Clients of 0.6.0 send it. */
   requireLiveTimers: z.optional(z.boolean()),
   tieBreaker: z.optional(TieBreaker),
   /** Changing the driver discards the previous driver's settings. */

@@ -9,8 +9,6 @@ export const ReadAnswer = z.object({
   /** The repository is missing, empty or was replaced. */
   isLost: z.optional(z.boolean()),
   warning: z.optional(Sentence),
-  /** The backups are in their true order. Release 0.3.0 sorts them by date. */
-  isOrdered: z.optional(z.boolean()),
   backups: z.optional(z.array(Backup).check(z.maxLength(BACKUPS_LISTED_MAX))),
   archive: z.optional(z.string()),
   notes: z.optional(z.array(Sentence)),

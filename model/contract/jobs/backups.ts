@@ -155,7 +155,7 @@ export const RestoreSpec = z.object({
   discard: z.optional(z.boolean()),
   /**
    * With `dryRun`: starts a job in which the node takes the restore's decisions, and changes
-   * nothing. The job stays `planned` if the node is too old for that.
+   * nothing.
    */
   isCheck: z.optional(z.boolean()),
 });

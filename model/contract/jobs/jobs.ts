@@ -82,6 +82,7 @@ export const StepKind = z.enum([
   "provision",
   "rehearse",
   "survey",
+  // Only in stored jobs.
   "enable",
   "package",
   "restart",

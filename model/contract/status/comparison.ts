@@ -39,7 +39,7 @@ export const ComparisonResult = z.object({
   differences: Count,
   /** Locations that could not be compared, because they were being written at every attempt. */
   unsettled: Count,
-  /** Differences of which a node could not set its version aside. Absent unless both run 0.4.0. */
+  /** Differences of which a node could not set its version aside. Since 0.4.0. */
   unkept: z.optional(Count),
   /** A repair has compared only its own paths and the known differences. */
   isRepair: z.optional(z.boolean()),
@@ -82,9 +82,7 @@ export const ComparisonFacts = z.object({
   last: z.nullable(LastComparison),
   /** The earliest start of the next scheduled comparison; null if none is scheduled. */
   dueAtMs: z.nullable(UnixMs),
-  /** Absent before release 0.4.0, whose agents reject the command `repair`. */
-  canRepair: z.optional(z.boolean()),
-  /** A copy may be damaged, and no verification has ruled that out. Absent before release 0.5.0. */
+  /** A copy may be damaged, and no verification has ruled that out. Since 0.5.0. */
   isUnverified: z.optional(z.boolean()),
 });
 export type ComparisonFacts = z.infer<typeof ComparisonFacts>;

@@ -72,7 +72,7 @@ export const ModuleOnNode = z.object({
   /** Mirrors only. */
   possibleLoss: z.nullable(PossibleLoss),
   version: z.optional(NodeVersion),
-  /** The module's data disks and the state disk. Absent while `silent`, and for a 0.3.0 node. */
+  /** The module's data disks and the state disk. Absent while `silent`. */
   disks: z.optional(DiskUsages),
 });
 export type ModuleOnNode = z.infer<typeof ModuleOnNode>;
@@ -131,7 +131,7 @@ export const NodeView = z.object({
   warnings: z.array(Sentence),
   /** Node-level problems; empty while `silent`. */
   problems: z.optional(z.array(NodeProblem)),
-  /** Absent while `silent`, and for a 0.3.0 node. */
+  /** Absent while `silent`. */
   usage: z.optional(NodeUsage),
   /** The cloud instance in its last report. */
   machine: z.optional(CloudVm),

@@ -16,7 +16,7 @@ export const isSecretMask = (text: string): boolean =>
 export const secretReference = (name: string): string => `{secret.${name}}`;
 const REFERENCE = /\{secret\.(\w+)\}/gu;
 
-/** An earlier release rejects this element, instead of running the module without its secret. */
+/** Stored modules have this element, and are recognized by its exact text. */
 export const secretElement = (name: string): string =>
   `<secret name="${name}" needs="Mirrorfarm 0.3.0"/>`;
 const ELEMENT = new RegExp(secretElement(String.raw`(\w+)`), "gu");

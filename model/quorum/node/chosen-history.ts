@@ -20,7 +20,7 @@ function prevailsOver({ durable, config }: NodeState, peer: PeerState): boolean 
   if (peer.replaces === chosen.historyId) return false;
   if (peer.historyId === chosen.replaces) return true;
   const isPeerChosen = peer.replaces !== undefined || peer.isForcedUnheard === true;
-  // A peer before 0.6.0 does not publish that the witness has granted it a later force.
+  // The peer's history may come from a later force: its saved state lacks a choice made before 0.6.0.
   if (!isPeerChosen) return forced !== null || chosen.replaces === null;
   if (peer.role !== "leading" && peer.role !== "fenced") return true;
   // Both were chosen and both serve. The node that yields keeps its copy (diverged-copy.ts).

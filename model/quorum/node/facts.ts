@@ -276,7 +276,7 @@ export const openVoteFloor = (s: NodeState, nowMs: BootMs): Epoch =>
 
 /**
  * Whether the witness may have granted this secondary's promotion before losing its store. The
- * request stays open until a higher epoch begins, or the primary resumes without one, as in 0.2.0.
+ * request stays open until a higher epoch begins, or the primary is known to serve without one.
  */
 export function mayHoldLostPromotion(s: NodeState, nowMs: BootMs): boolean {
   const { self } = s.config;

@@ -60,7 +60,7 @@ export function reportedWatermarks(s: NodeState): Pick<VoteRequest, "watermarks"
   return { watermarks: { historyId, nodes }, reached: knownWatermark(s, s.config.self) };
 }
 
-/** Compares with the last value sent, because a witness before 0.3.0 records no watermarks. */
+/** Compares with the last value sent, because the witness records only its own history's watermarks. */
 export function isWatermarkReportDue(s: NodeState, nowMs: BootMs): boolean {
   const { reportedWatermarks: reported, idleReadMs = 0, lastAnswerMs } = s.witness;
   const sent = watermarkOf(reported, s.durable.historyId, s.config.self);

@@ -164,7 +164,7 @@ function noteAnswer(s: NodeState, answer: VoteAnswer, nowMs: BootMs): NodeState 
   return isNewStore ? report(moved, "critical", "the witness's store was replaced") : moved;
 }
 
-/** Renewals follow the granted length: an older control plane grants 6 s in every profile. */
+/** Renewals follow the granted length: the witness applies a new timer profile before this node does. */
 function noteLeaseLength(s: NodeState, answer: VoteAnswer): NodeState {
   if (answer.kind !== "granted") return s;
   const leaseMs = answer.leaseMs === s.config.timers.witnessLeaseMs ? undefined : answer.leaseMs;

@@ -196,7 +196,6 @@ test.each<[string, Variation]>([
     "version-differs",
     { change: ({ standby }) => setAll([standby], { packages: { slapd: "2.4.57" } }) },
   ],
-  ["release-too-old", { change: ({ standby }) => setAll([standby], { lacking: undefined }) }],
   ["not-running", { change: ({ inspection }) => setAll(inspection.units, { isRunning: false }) }],
   ["disk-full", { change: ({ standby }) => setAll(standby.paths, { freeBytes: 1 }) }],
   ["path-differs", { change: ({ standby }) => setAll(standby.paths, { type: "other" }) }],

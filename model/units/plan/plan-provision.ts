@@ -9,7 +9,7 @@ import { neededPaths } from "../standby/manifest.ts";
 const NAMES_MAX = 100;
 const DIFFERENCES_MANY = 30;
 
-/** Undefined if a node runs a release without manifests. */
+/** Undefined unless the inspection has the application's needs, and the standby was asked for them. */
 export function planProvision(
   { needs, sightings }: Inspection,
   surveys: { readonly primary: Survey; readonly standby: Survey },
@@ -63,11 +63,7 @@ function groupDifferences(
 
 /** Most packages are dependencies of the application, which `protect` installs. */
 export function checkDifferences(provision: Provision | undefined): Finding[] {
-  if (provision === undefined)
-    return [
-      finding("release-too-old", "a node runs a release before 0.5.0, which cannot sync a standby"),
-    ];
-  const groups = provision.differences?.filter(({ group }) => group !== "packages") ?? [];
+  const groups = provision?.differences?.filter(({ group }) => group !== "packages") ?? [];
   const count = groups.reduce((sum, group) => sum + group.count, 0);
   const text = `the nodes differ in ${count} other paths, each of which must be synced or ignored`;
   return count > DIFFERENCES_MANY ? [finding("many-differences", text)] : [];

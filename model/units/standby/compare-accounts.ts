@@ -57,7 +57,7 @@ function loginDifference(
   const isComparable = (wanted.isAdministrator === true) === (found.isAdministrator === true);
   if (isComparable && wanted.password !== undefined && wanted.password !== found.password)
     return "has another password";
-  // A node of 0.5.0 does not list all groups.
+  // An administrator who runs the application is offered without its groups and expiry dates.
   if (wanted.aging === undefined) return undefined;
   const surplus = ours.groups.find((group) => !theirs.groups.includes(group));
   if (surplus !== undefined) return `is in the group ${surplus}`;

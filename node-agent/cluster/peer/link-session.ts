@@ -1,6 +1,6 @@
 import type { TLSSocket } from "node:tls";
 import * as z from "zod/mini";
-import { isSupportedPeer, tooOldText } from "#model/contract/agent/capabilities.ts";
+import { isSupportedRelease, tooOldText } from "#model/contract/agent/capabilities.ts";
 import {
   commonProtocol,
   incompatibilityText,
@@ -160,7 +160,7 @@ export class LinkSession {
       this.#listener.onMessage({ topic: frame.topic, body: frame.body });
     } else if (frame.kind === "hello") {
       const { nodeId, instanceId, bootId, agentVersion } = frame;
-      if (!isSupportedPeer(agentVersion)) {
+      if (!isSupportedRelease(agentVersion)) {
         this.refuse(tooOldText(nodeId, agentVersion));
         return;
       }

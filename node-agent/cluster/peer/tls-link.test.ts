@@ -107,11 +107,11 @@ describe("link problems", () => {
     ["node1", "node2"],
     ["node2", "node1"],
   ])(
-    "%s on release 0.3.0 is refused, and both nodes report the upgrade path",
+    "%s on release 0.5.0 is refused, and both nodes report the upgrade path",
     async (name, peer) => {
-      const old = await start(name, { instanceId: "old", agentVersion: "0.3.0" });
+      const old = await start(name, { instanceId: "old", agentVersion: "0.5.0" });
       const current = await start(peer);
-      const remedy = new RegExp(`upgrade ${name} to 0\\.4\\.0 first`);
+      const remedy = new RegExp(`upgrade ${name} to 0\\.6\\.0 first`);
       await Promise.all([old, current].map((end) => reports(end, "peerLinkTls", remedy)));
       expect(current.sessions).toEqual([]);
     },

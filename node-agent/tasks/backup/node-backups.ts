@@ -70,7 +70,7 @@ export const NO_BACKUPS: NodeTask = {
 };
 
 export class NodeBackups implements NodeTask {
-  readonly capabilities = ["backups", "archive", "restoreChecks"] as const;
+  readonly capabilities = ["backups", "restoreChecks"] as const;
   readonly questions: Handlers<Question> = {
     backups: (request) => {
       const { moduleId, from } = request;
@@ -134,7 +134,7 @@ export class NodeBackups implements NodeTask {
   }
 
   nodeReport(): Partial<NodeReport> {
-    return { backupRuns: [...this.#runs.values()], canArchive: true };
+    return { backupRuns: [...this.#runs.values()] };
   }
 
   isUsingSnapshot(moduleId: string): boolean {

@@ -74,7 +74,6 @@ export class RepositoryReads {
       const backups = backupsUntil(catalogue, untilMs, isServerClockConfirmed);
       const saved = all.find(({ id }) => id === notesOf)?.paths.map(({ path }) => path);
       return {
-        isOrdered: true,
         notes: saved && present && pathNotes(saved, present).map(sentence),
         warning: warning === null ? undefined : `the list may be incomplete (${warning})`,
         backups: backups

@@ -38,7 +38,7 @@ type PatcherOptions = {
 };
 
 export class NodePatcher implements NodeTask {
-  readonly capabilities = ["patch", "upgrade", "machinePatch"] as const;
+  readonly capabilities = ["patch", "machinePatch"] as const;
   readonly orders: Handlers<NodeOrder> = {
     patch: (order) => this.#accept(order.runId, async () => this.#nodeArguments(order)),
     patchMachine: (order) => this.#accept(order.runId, () => this.#machineArguments(order)),

@@ -40,7 +40,7 @@ export async function startInstantNode(fleet: SimulatedFleet, nodeId: string): P
       usage: usage(60),
       patch: null,
       backupRuns: [],
-      capabilities: [...AGENT_CAPABILITIES, "patch", "upgrade", "backups", "archive"],
+      capabilities: [...AGENT_CAPABILITIES, "patch", "backups"],
     });
     return answer.ok ? answer.value.nextReportMs : RETRY_MS;
   };

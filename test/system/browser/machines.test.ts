@@ -60,7 +60,7 @@ async function machine(path: string) {
   const site = await agents.addSite("prod", "vip=10.0.0.50");
   const { cp, validateModule } = agents.deps;
   unwrap(await putCluster(cp, "prod", { nodes: NODES }, "test"));
-  const capabilities = ["patch", "upgrade", "machinePatch", "machineRuntime", "rehearsal"];
+  const capabilities = ["patch", "machinePatch", "machineRuntime", "rehearsal"];
   site.overrideNodeReport = () => ({ capabilities });
   await agents.act();
   const cluster = async () =>
@@ -83,7 +83,7 @@ async function machine(path: string) {
   site.commands.length = 0;
   async function answer(nodeId: string): Promise<void> {
     const node = { clusterId: "prod", nodeId };
-    for (const { id, question } of await pendingQueries(cp, node, true)) {
+    for (const { id, question } of await pendingQueries(cp, node)) {
       const value = answerOf(question, nodeId, cp.clock.nowMs());
       if (value === null) continue;
       const content = gzipSync(JSON.stringify(value)).toString("base64");

@@ -57,7 +57,7 @@ async function mirror(path: string) {
   await settle();
   const orders: string[] = [];
   async function answer(nodeId: string): Promise<void> {
-    for (const { id, question } of await pendingQueries(cp, { clusterId: "prod", nodeId }, true)) {
+    for (const { id, question } of await pendingQueries(cp, { clusterId: "prod", nodeId })) {
       const { kind, runId, action = kind } = Question.parse(question);
       if (kind !== "run") orders.push(`${action} ${nodeId}`);
       const run = { runId, state: kind === "run" ? "done" : "running", text: `${orders.at(-1)}` };

@@ -177,7 +177,7 @@ describe.skipIf(!HAS_CHROMIUM)(`restores${SKIP_NOTE}`, () => {
     const list = async () => {
       for (const nodeId of ["node1", "node2"]) {
         const node = { clusterId: "prod", nodeId };
-        for (const { id } of await pendingQueries(agents.cp, node, true))
+        for (const { id } of await pendingQueries(agents.cp, node))
           await storeAnswer(agents.cp, node, { id, outcome: "answered", content });
       }
       return await button(page, "Restore 0123abcd").count();

@@ -2,11 +2,11 @@
 
 import type { NodeOrder } from "#model/contract/agent/node-queries.ts";
 import type { Job, JobTask } from "#model/contract/jobs/jobs.ts";
-import { jobTitle } from "#model/jobs/job-text.ts";
-import { assert } from "#model/shared/assert.ts";
+import { isFleetKind, jobTitle } from "#model/jobs/job-text.ts";
 import { operationId } from "../../../state/commands/operations.ts";
 import { EVERYWHERE } from "../../../state/records.ts";
 import { issueCommand } from "../../commands/issue-command.ts";
+import { releaseRefusal } from "../../configuration/release-refusal.ts";
 import { postQuery } from "../../diagnostics/query-mailbox.ts";
 import { afterRejectedAction, CLAIM_MS, currentStep } from "./decide-task.ts";
 import { type JobDeps, readView } from "./job-deps.ts";
@@ -33,24 +33,25 @@ export function positionOf(job: Job, task: JobTask): StepPosition | null {
   return { job, task, step, clusterId, moduleId: step.module ?? task.moduleId, runId };
 }
 
-function ruleOf(
+/** Undefined for a step that only a stored job of an earlier release has. */
+const ruleOf = (
   { steps, insideSteps }: JobKind,
-  { job, step }: StepPosition,
-): StepRule | ClusterStep {
-  const rule = (step.isInside ? insideSteps : steps)?.[step.kind];
-  assert(rule !== undefined, `a ${job.kind} job has a rule for the step ${step.kind}`);
-  return rule;
-}
+  { step }: StepPosition,
+): StepRule | ClusterStep | undefined => (step.isInside ? insideSteps : steps)?.[step.kind];
 
 export async function evaluateStep(
   deps: JobDeps,
   kind: JobKind,
   position: StepPosition,
 ): Promise<Verdict> {
-  const rule = ruleOf(kind, position);
-  if ("evaluate" in rule) return await rule.evaluate(deps, position);
   const { cp } = deps;
-  const { clusterId, moduleId, step, runId } = position;
+  const { job, task, clusterId, moduleId, step, runId } = position;
+  const isBeginning = currentStep(task) === 0 && step.claimedUntilMs === undefined;
+  const refusal = isBeginning && isFleetKind(job.kind) ? await releaseRefusal(cp, clusterId) : null;
+  if (refusal !== null) return { kind: "unfit", text: `${refusal.message} (${refusal.remedy})` };
+  const rule = ruleOf(kind, position);
+  if (rule === undefined) return { kind: "failed", text: "This release cannot run that step." };
+  if ("evaluate" in rule) return await rule.evaluate(deps, position);
   // Read the operation before the view, so that the view is not older than the operation's result.
   const operation = (await cp.operations.read(clusterId, runId))?.value.operation ?? null;
   const observed = await rule.observe?.(deps, position);
@@ -65,7 +66,7 @@ export async function evaluateStep(
   const nowMs = cp.clock.nowMs();
   const { startedAtMs = nowMs } = step;
   const context = { ...observed, ...position, view, operation, events, startedAtMs, nowMs };
-  const limitMs = typeof rule.limitMs === "function" ? rule.limitMs(position.job) : rule.limitMs;
+  const limitMs = typeof rule.limitMs === "function" ? rule.limitMs(job) : rule.limitMs;
   return withTimeLimit(rule.check(context), limitMs, context);
 }
 
@@ -90,7 +91,7 @@ export async function performAction(
   position: StepPosition,
   action: StepAction,
 ): Promise<TaskUpdate> {
-  if (action.kind === "act") return (await ruleOf(kind, position).act?.(deps, position)) ?? null;
+  if (action.kind === "act") return (await ruleOf(kind, position)?.act?.(deps, position)) ?? null;
   const { job, clusterId, moduleId, runId } = position;
   const cluster = (await deps.cp.clusters.read(EVERYWHERE, clusterId))?.value;
   const module = cluster?.modules.find(({ id }) => id === moduleId);

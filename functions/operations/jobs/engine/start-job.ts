@@ -4,7 +4,8 @@ import { hash } from "node:crypto";
 import type { ApiFailure } from "#model/contract/errors.ts";
 import type { Job } from "#model/contract/jobs/jobs.ts";
 import { isFleetKind } from "#model/jobs/job-text.ts";
-import { ok, type Result } from "#model/shared/result.ts";
+import { err, ok, type Result } from "#model/shared/result.ts";
+import { releaseRefusal } from "../../configuration/release-refusal.ts";
 import { JOB_KINDS } from "../job-kinds.ts";
 import { withNextWave } from "./choose-wave.ts";
 import type { JobDeps } from "./job-deps.ts";
@@ -34,7 +35,7 @@ export async function startJob(
   const id = `${kind}_${hash("sha256", JSON.stringify([kind, scope, subject, actor, key])).slice(0, 20)}`;
   const known = await jobs(cp).read(scope, id);
   if (known !== null) return ok(known.value);
-  const planned = await plan(id);
+  const planned = await planIfSupported(deps, clusterId, () => plan(id));
   if (!planned.ok) return planned;
   const nowMs = cp.clock.nowMs();
   const job: Job = {
@@ -54,6 +55,18 @@ export async function startJob(
   const markerId = JOB_KINDS[kind].isExclusive(job) ? clusterId : `@${id}`;
   const stored = await storeJob(cp, scope, markerId, job);
   return stored.ok ? ok((await advanceJob(deps, scope, id)) ?? job) : stored;
+}
+
+/** Only its plan names the canary of a job that spans clusters. The others are checked in their turn. */
+async function planIfSupported(
+  { cp }: JobDeps,
+  clusterId: string,
+  plan: () => Promise<JobPlan>,
+): Promise<JobPlan> {
+  const planned = clusterId === "" ? await plan() : null;
+  if (planned?.ok === false) return planned;
+  const refusal = await releaseRefusal(cp, planned?.value.tasks[0]?.clusterId ?? clusterId);
+  return refusal === null ? (planned ?? (await plan())) : err(refusal);
 }
 
 /** Shows in a dry run which clusters would wait. */

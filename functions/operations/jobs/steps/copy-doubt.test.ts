@@ -12,7 +12,7 @@ import { drainPlan } from "../kinds/drain/drain.ts";
 import { drillPlan } from "../kinds/drill/drill.ts";
 import { PATCHES, patchPlan } from "../kinds/patch/patch.ts";
 
-const DUE = { running: null, last: null, dueAtMs: 0, canRepair: true, isUnverified: true };
+const DUE = { running: null, last: null, dueAtMs: 0, isUnverified: true };
 const PROGRESS = { doneFiles: 1, totalFiles: 2, doneBytes: 1, totalBytes: 2, bytesPerSecond: 1 };
 const RUNNING = { ...DUE, running: { ...PROGRESS, id: "schedule", secondsLeft: 1 } };
 const ended = (id: string, outcome: LastComparison["outcome"]): ComparisonFacts => ({
@@ -92,7 +92,6 @@ test.each<[string, CommandRequest, boolean, ComparisonFacts]>([
   ["a due check", { kind: "stop", node: "node2" }, true, DUE],
   ["a due check", { kind: "stop" }, true, DUE],
   ["a difference", { kind: "stop", node: "node1" }, false, ended("schedule", "different")],
-  ["the check of 0.4.0", { kind: "switchover" }, false, { ...RUNNING, isUnverified: undefined }],
   ["a periodic check", { kind: "switchover" }, true, { ...RUNNING, isUnverified: false }],
 ])("with %s, %o is accepted: %s", async (_name, request, isAccepted, facts) => {
   const { agents } = await setUp(() => facts);

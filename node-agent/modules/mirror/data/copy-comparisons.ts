@@ -197,7 +197,6 @@ export class CopyComparisons {
       running: this.#runningFacts(),
       last,
       dueAtMs,
-      canRepair: true,
       isUnverified: this.#ports.upgradeCheck.isDue,
     };
   }

@@ -77,7 +77,7 @@ test("a repository in a replicated directory is refused before a key is shown", 
   });
 });
 
-test("an older agent is refused", async () => {
+test("an agent without backups is refused", async () => {
   const { agents, site, enable } = await setUp();
   site.patchRuns = null;
   await agents.tick();
@@ -214,21 +214,13 @@ test.each([
   },
 );
 
-test.each([
-  [[], "planned", []],
-  [["backups", "restoreChecks"], "done", ["fetch node1"]],
-])(
-  "with the capabilities %j, a checking dry run is %s and stops nothing",
-  async (capabilities, state, commands) => {
-    const { agents, site, call } = await setUp();
-    site.overrideNodeReport = () => (capabilities.length > 0 ? { capabilities } : {});
-    await agents.tick();
-    const request = { fromDirectory: "/base", confirm: "shop", dryRun: true, isCheck: true };
-    const job = unwrap(await startRestore(agents.deps, await call(), request));
-    expect((job.state === "planned" ? job : await agents.until(job)).state).toBe(state);
-    expect(site.commands).toEqual(commands);
-  },
-);
+test("a checking dry run reaches the node, and stops nothing", async () => {
+  const { agents, site, call } = await setUp();
+  const request = { fromDirectory: "/base", confirm: "shop", dryRun: true, isCheck: true };
+  const job = unwrap(await startRestore(agents.deps, await call(), request));
+  expect((await agents.until(job)).state).toBe("done");
+  expect(site.commands).toEqual(["fetch node1"]);
+});
 
 test("a restore on the secondary first makes it primary, so that it stops last", async () => {
   const { agents, site, restore } = await setUp();
@@ -238,21 +230,15 @@ test("a restore on the secondary first makes it primary, so that it stops last",
   expect(roles[0]).toMatch(/^switchover/);
 });
 
-test("--discard needs a new agent, and also applies to the other node", async () => {
-  const { agents, site, call, discarded } = await setUp();
+test("--discard also applies to the other node", async () => {
+  const { agents, call, discarded } = await setUp();
   const request = { fromDirectory: "/base", node: "node2", confirm: "shop", discard: true };
-  const start = async () => startRestore(agents.deps, await call(), request);
-  expect(JSON.stringify(await start())).toContain("does not support --discard");
-  site.overrideNodeReport = () => ({ capabilities: ["backups", "restoreChecks"] });
-  await agents.tick();
-  await agents.until(unwrap(await start()));
+  await agents.until(unwrap(await startRestore(agents.deps, await call(), request)));
   expect(await discarded()).toEqual(["node1"]);
 });
 
 test("a restore with --discard succeeds while the other node is lost", async () => {
   const { agents, site, call, discarded } = await setUp();
-  site.overrideNodeReport = () => ({ capabilities: ["backups", "restoreChecks"] });
-  await agents.tick();
   site.lostNode = "node2";
   agents.pass(60_000);
   await agents.tick();
@@ -297,11 +283,11 @@ test("the secondary keeps its files if the restore's set is at risk", async () =
   expect(await discarded()).toEqual([]);
 });
 
-test("a restore is refused while a node runs a release before 0.5.0", async () => {
+test("a restore is refused while a node runs a release before 0.6.0", async () => {
   const { agents, site, restore } = await setUp();
-  site.overrideNodeReport = (_, id) => (id === "node2" ? { agentVersion: "0.4.0" } : {});
+  site.overrideNodeReport = (_, id) => (id === "node2" ? { agentVersion: "0.5.0" } : {});
   await agents.tick();
-  await expect(restore()).rejects.toThrow("node2 runs Mirrorfarm 0.4.0");
+  await expect(restore()).rejects.toThrow("node2 runs Mirrorfarm 0.5.0");
 });
 
 async function loseNodeInSwap() {

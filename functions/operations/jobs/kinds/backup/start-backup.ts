@@ -15,7 +15,6 @@ import {
   requestedSettings,
   settingsOf,
 } from "../../../backups/backup-settings.ts";
-import { releaseRefusal } from "../../../configuration/release-refusal.ts";
 import { type JobDeps, readView } from "../../engine/job-deps.ts";
 import { clusterConflict } from "../../engine/job-store.ts";
 import { taskOf } from "../../engine/plan.ts";
@@ -120,8 +119,6 @@ async function nodeObstacle(
 ): Promise<ApiFailure | null> {
   const nodes = reportingNodes(view);
   if (nodes.length === 0) return failure("refused", `no node of ${view.id} is reporting`);
-  const refusal = await releaseRefusal(cp, clusterId, nodes);
-  if (refusal !== null) return refusal;
   const unable = (await cp.reports.list(clusterId)).find(
     ({ id, value: { report } }) => nodes.includes(id) && !agentSupports(report, "backups"),
   );

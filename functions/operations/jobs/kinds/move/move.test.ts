@@ -166,8 +166,6 @@ test.each<[string, string, string, (site: TestMove) => unknown]>([
   ["node3 is not reporting", "node2", "node3", (site) => site.lose("node3")],
   ["node2 is in sync, but is not", "node2", "node3", (site) => site.disconnect("node2")],
   ["node1 is not ready", "node2", "node3", (site) => site.disconnect("node1")],
-  ["node3 runs agent 0.0.0", "node2", "node3", (site) => site.older.add("node3")],
-  ["node1 runs agent 0.0.0", "node2", "node3", (site) => site.older.add("node1")],
   ["confcheck exited 1", "node2", "node3", (site) => site.obstacles.push("confcheck exited 1")],
   [
     "node2 gave up the role",
@@ -184,13 +182,13 @@ test.each<[string, string, string, (site: TestMove) => unknown]>([
     "node1 cannot reach UDP 7402 on node3",
     "node2",
     "node3",
-    (site) => site.blockedPorts.set("node1", ["UDP 7402"]).set("node3", []),
+    (site) => site.blockedPorts.set("node1", ["UDP 7402"]),
   ],
   [
     "node3 cannot reach TCP 7401 on node1",
     "node2",
     "node3",
-    (site) => site.blockedPorts.set("node1", []).set("node3", ["TCP 7401"]),
+    (site) => site.blockedPorts.set("node3", ["TCP 7401"]),
   ],
   ["module bank already uses port 80", "node2", "node3", usePortOnTarget],
 ])("a move refused with '%s' changes nothing", async (message, from, to, disturb) => {
@@ -227,10 +225,4 @@ test("a mirror may move beside one that uses the same port on another virtual IP
   const site = await TestMove.open();
   expect(await usePortOnTarget(site, true)).toMatchObject({ ok: true });
   await expect(site.start("node2", "node3")).resolves.toMatchObject({ kind: "move" });
-});
-
-test("the silent heartbeat port of a 0.4.0 agent does not prevent a move", async () => {
-  const site = await TestMove.open();
-  site.blockedPorts.set("node3", ["UDP 7402"]);
-  expect(await site.start()).toMatchObject({ state: "running" });
 });

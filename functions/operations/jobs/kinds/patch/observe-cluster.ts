@@ -1,9 +1,4 @@
-import {
-  agentSupports,
-  isManagedRelease,
-  unmanagedRemedy,
-  unmanagedText,
-} from "#model/contract/agent/capabilities.ts";
+import { agentSupports } from "#model/contract/agent/capabilities.ts";
 import type { Job } from "#model/contract/jobs/jobs.ts";
 import type { PatchRun } from "#model/contract/jobs/patching.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
@@ -49,9 +44,7 @@ export async function patchObstacle(
     const record = (await cp.reports.read(clusterId, nodeId))?.value;
     if (record === undefined || isReportStale(record, cp.clock.nowMs()))
       return `${nodeId} is not reporting.`;
-    const { agentVersion, capabilities = [] } = record.report;
-    if (!isManagedRelease(agentVersion))
-      return `${unmanagedText(nodeId, agentVersion)}: ${unmanagedRemedy(nodeId)}.`;
+    const { capabilities } = record.report;
     const unsupported = whyUnsupported("patch", [{ id: nodeId, capabilities }]);
     if (unsupported !== null) return `${unsupported}.`;
     const hasMachine = record.report.modules.some(({ machine }) => machine !== undefined);

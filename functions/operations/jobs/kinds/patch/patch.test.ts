@@ -110,7 +110,7 @@ const TYPO = { code: "startCheckFailed", impact: "failover", text: "typo" };
 
 test.each([
   [{ patchRuns: null }, "as a systemd service"],
-  [{ overrideNodeReport: () => ({ agentVersion: "0.4.0" }) }, "install 0.5.0 on node1"],
+  [{ overrideNodeReport: () => ({ agentVersion: "0.5.0" }) }, "node1 runs Mirrorfarm 0.5.0"],
   [{ stopped: new Set(["node2"]) }, "shop is "],
   [{ overrideReport: () => ({ problems: [TYPO] }) }, "typo"],
 ])("is refused for a canary with %o", async (change, error) => {

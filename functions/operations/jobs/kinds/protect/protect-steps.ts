@@ -203,12 +203,8 @@ export function checkHandover(context: StepContext): Verdict {
   const { why = "", quorum, machine } = own[0]?.report ?? {};
   // The next step checks its services. A failed one would stay down until the start's time limit.
   if (machine?.inside !== undefined) return done(`${node} has booted ${view.id}.`);
-  // A failover rule would keep the application stopped until the step's time limit. An agent of
-  // 0.4.0 reports it only in its reason.
-  const cause =
-    (quorum?.blocked ?? why.startsWith("blocked: "))
-      ? `${node} is ${why}`
-      : serviceFailure(own, startedAtMs);
+  // A failover rule would keep the application stopped until the step's time limit.
+  const cause = quorum?.blocked ? `${node} is ${why}` : serviceFailure(own, startedAtMs);
   return cause === null ? wait(healthText(view)) : provisional(failed(cause));
 }
 

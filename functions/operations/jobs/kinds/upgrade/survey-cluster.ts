@@ -3,8 +3,7 @@ import type { EarlierTemplate, PendingUpgrade } from "#model/contract/jobs/upgra
 import { pendingUpgrades } from "#model/jobs/pending-upgrades.ts";
 import { earlierTemplateOf } from "#model/module-file/earlier-templates.ts";
 import { type ClusterRecord, EVERYWHERE, type ReportRecord } from "../../../../state/records.ts";
-import { archiveOn } from "../../../../state/versions/node-versions.ts";
-import { readReports } from "../../../../state/versions/older-agents.ts";
+import { archiveOn, readReports } from "../../../../state/versions/node-versions.ts";
 import { storedFiles } from "../../../versions/stored-files.ts";
 import { upgradeReports } from "../../../versions/upgrade-reports.ts";
 import type { JobDeps } from "../../engine/job-deps.ts";

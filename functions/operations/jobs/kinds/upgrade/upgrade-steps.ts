@@ -128,14 +128,6 @@ const review = surveyStep(async (found, { job, task }) => {
   return { ...resultOf(found, settingsOf(job).version), isProvisional: isUnexplained };
 });
 
-/** Only a job that release 0.5.0 began for nodes of 0.4.0 has this step. */
-const enable: ClusterStep = {
-  evaluate: async () =>
-    failed(
-      "Install 0.5.0 on the nodes by hand, uninstall the module mirrorfarm-upgrade if it exists, and upgrade again.",
-    ),
-};
-
 const withAdvice = (result: StepResult): StepResult =>
   result.kind === "failed"
     ? failed(
@@ -145,7 +137,6 @@ const withAdvice = (result: StepResult): StepResult =>
 
 export const UPGRADE_STEPS = {
   survey,
-  enable,
   package: PACKAGE_STEP,
   plan,
   // The job's settings forbid a reboot.

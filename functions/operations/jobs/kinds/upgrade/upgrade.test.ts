@@ -60,7 +60,7 @@ async function setUp(modules?: Record<string, OldModule>) {
   return { fleet, prod, start, run, entries, activeFiles, healths };
 }
 
-describe.runIf(HAS_HISTORY)("an upgrade from 0.5.0 (needs the Git history)", () => {
+describe.runIf(HAS_HISTORY)("an upgrade from 0.6.0 (needs the Git history)", () => {
   test("changes the secondary, rehearses, switches over once, and keeps the values", async () => {
     const values = { ...DATABASE.values, certificate: "KEY" };
     const { prod, run, entries, activeFiles } = await setUp({ db: { ...DATABASE, values } });
@@ -160,17 +160,16 @@ describe.runIf(HAS_HISTORY)("an upgrade from 0.5.0 (needs the Git history)", () 
     expect([(await run()).state, prod.log]).toEqual(["failed", ["package node2"]]);
   });
 
-  test("refuses a node before 0.5.0 with a remedy, in the canary or in its turn", async () => {
+  test("refuses a node before 0.6.0 with a remedy, in the canary or in its turn", async () => {
     const { fleet, start, run } = await setUp();
     const other = await fleet.add("other");
-    for (const node of other.nodes.values()) node.release = "0.4.0";
+    for (const node of other.nodes.values()) node.release = "0.5.0";
     await fleet.act();
-    const text =
-      "node1 runs Mirrorfarm 0.4.0, but this control plane needs 0.5.0 or later: install 0.5.0 on node1 by hand";
-    await expect(start({ clusters: ["other"] })).rejects.toThrow(`cannot upgrade other: ${text}`);
+    const text = "node1 runs Mirrorfarm 0.5.0, which is no longer supported";
+    await expect(start({ clusters: ["other"] })).rejects.toThrow(text);
     expect((await run()).tasks).toMatchObject([
       { clusterId: "prod", state: "done" },
-      { clusterId: "other", text: expect.stringContaining(text) },
+      { clusterId: "other", state: "skipped", text: expect.stringContaining(`${text} (upgrade`) },
     ]);
     expect(other.log).toEqual([]);
   });
@@ -189,7 +188,7 @@ describe.runIf(HAS_HISTORY)("an upgrade from 0.5.0 (needs the Git history)", () 
     const job = unwrap(await startJob(fleet.deps, call, async () => ok({ ...plan, tasks })));
     expect(await fleet.until(job)).toMatchObject({
       state: "failed",
-      text: expect.stringContaining("uninstall the module mirrorfarm-upgrade"),
+      text: expect.stringContaining("cannot run that step"),
     });
     expect(prod.log).toEqual([]);
   });

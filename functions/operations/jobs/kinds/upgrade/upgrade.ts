@@ -8,7 +8,7 @@ import type { PendingUpgrade } from "#model/contract/jobs/upgrades.ts";
 import { pendingUpgrades } from "#model/jobs/pending-upgrades.ts";
 import { err, ok } from "#model/shared/result.ts";
 import { EVERYWHERE } from "../../../../state/records.ts";
-import { readReports } from "../../../../state/versions/older-agents.ts";
+import { readReports } from "../../../../state/versions/node-versions.ts";
 import { upgradeReports } from "../../../versions/upgrade-reports.ts";
 import { clusterLabels, hasDoneStep, waveOf } from "../../engine/canary.ts";
 import { type JobDeps, readViews } from "../../engine/job-deps.ts";
