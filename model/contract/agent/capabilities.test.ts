@@ -1,8 +1,6 @@
 import { expect, test } from "vitest";
 import {
   agentSupports,
-  DATA_ANNOUNCEMENT,
-  dataCapabilities,
   isSupportedRelease,
 } from "./capabilities.ts";
 import { NodeReport } from "./report.ts";
@@ -19,18 +17,4 @@ test.each([
   const ids = { agentVersion: "0.6.0", bootId: "b", instanceId: "i", sentAtMs: 0 };
   const report = NodeReport.parse({ ...ids, modules: [], links: [], events: [], ...fields });
   expect(agentSupports(report, "backups")).toBe(isSupported);
-});
-
-test.each([
-  ["0.1.0", "", {}],
-  ["0.2.0", "ownUnmount", { uncovered: "changed" }],
-  ["0.3.0", "ownUnmount,snapshots", { uncovered: "changed", hasViews: true }],
-  [
-    "0.4.0",
-    "ownUnmount,snapshots,archive",
-    { uncovered: "changed", hasViews: true, hasArchive: true },
-  ],
-  ["this release", "ownUnmount,snapshots,archive,loneCopy", DATA_ANNOUNCEMENT],
-])("a data process of %s supports %j", (_, names, opened) => {
-  expect(dataCapabilities(opened).join()).toBe(names);
 });

@@ -1,6 +1,6 @@
 /**
  * What another process supports. Each process announces one list, and ignores unknown names in the
- * lists of others. Releases before 0.5.0 send no list, so this file derives that of a data process.
+ * lists of others.
  */
 import type { NodeReport } from "./report.ts";
 
@@ -55,29 +55,12 @@ export const agentSupports = (
 export const DATA_CAPABILITIES = ["ownUnmount", "snapshots", "archive", "loneCopy"] as const;
 export type DataCapability = (typeof DATA_CAPABILITIES)[number];
 
-/** An agent of 0.4.0 reads the flags when it adopts the data process after a downgrade. */
-export const DATA_ANNOUNCEMENT = {
-  capabilities: DATA_CAPABILITIES,
-  hasViews: true,
-  hasArchive: true,
-};
+export const DATA_ANNOUNCEMENT = { capabilities: DATA_CAPABILITIES };
 
-/** A data process survives any number of reloads, so it may be several releases old. */
-export function dataCapabilities(opened: {
+export const dataCapabilities = (opened: {
   readonly capabilities?: readonly string[];
-  readonly uncovered?: string;
-  readonly hasViews?: boolean;
-  readonly hasArchive?: boolean;
-}): readonly DataCapability[] {
-  const { capabilities, uncovered, hasViews, hasArchive } = opened;
-  const shown = {
-    ownUnmount: uncovered !== undefined,
-    snapshots: hasViews,
-    archive: hasArchive,
-    loneCopy: false,
-  };
-  return DATA_CAPABILITIES.filter((name) => capabilities?.includes(name) ?? shown[name]);
-}
+}): readonly DataCapability[] =>
+  DATA_CAPABILITIES.filter((name) => opened.capabilities?.includes(name));
 
 /** Between two data processes, a list is a bit mask. The index is the bit, so only append. */
 const STREAM = ["compression"] as const;

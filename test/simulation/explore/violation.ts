@@ -2,7 +2,6 @@ import type { DurableState } from "#model/quorum/durable-state.ts";
 import type { NodeState } from "#model/quorum/node.ts";
 import type { NodeEvent } from "#model/quorum/types.ts";
 import type { NodeId } from "#model/shared/ids.ts";
-import { isReleased } from "../sim/is-released.ts";
 
 /** A guarantee of docs/internals/quorum.md is violated. `message` begins with its id. */
 export class InvariantViolation extends Error {
@@ -38,7 +37,7 @@ export const FIRST_HISTORY = "first";
 /** S14: only an operator gives up a forced history, and only a force makes an operator necessary. */
 export function checkHistory(previous: NodeState | null, { durable, role }: NodeState): void {
   const { nodeId, historyId, copyHistoryId, diverged } = durable;
-  if (isReleased(nodeId) || historyId !== FIRST_HISTORY || copyHistoryId === null) return;
+  if (historyId !== FIRST_HISTORY || copyHistoryId === null) return;
   if (copyHistoryId === FIRST_HISTORY) {
     if (diverged === undefined || diverged.unless === "replaced") return;
     throw new InvariantViolation(`S14: ${nodeId} needs an operator after an ordinary failover`);

@@ -1,7 +1,6 @@
 import type { NodeCommandKind } from "#model/contract/agent/commands.ts";
 import type { DurableState } from "#model/quorum/durable-state.ts";
 import type { PeerState } from "#model/quorum/peer-state.ts";
-import { isReleased } from "../is-released.ts";
 import type { TraceEvent } from "../trace.ts";
 import { type Checker, type ModuleView, type NodeView, Violation } from "./checker.ts";
 
@@ -21,7 +20,7 @@ export class OperatorChoosesHistory implements Checker {
   #wasDiskReplaced = false;
 
   onEvent(event: TraceEvent, module: ModuleView): void {
-    if (event.ev !== "ack" || isReleased(event.node)) return;
+    if (event.ev !== "ack") return;
     const { quorum } = module.view(event.node);
     if (quorum?.primary !== event.node || quorum.inSync.length > 1 || quorum.joining !== null)
       return;

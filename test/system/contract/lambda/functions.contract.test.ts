@@ -430,7 +430,9 @@ test("a node that no push reaches reports often, and the answer announces its qu
   const vote = await start("vote", {}, { MIRRORFARM_PUSH_URL: "ws://127.0.0.1:1/push" });
   const node = { clusterId: "prod", nodeId: "node2" };
   await postQuery(cp, node, { kind: "snapshot", bytesMax: 1 }, 600_000);
-  const { json } = await call(vote, signed("node2", "/v1/nodes/self/report", report("SECOND")));
+  const problems = [{ code: "pushUnavailable", impact: "none", text: "403" }];
+  const body = { ...report("SECOND"), problems };
+  const { json } = await call(vote, signed("node2", "/v1/nodes/self/report", body));
   expect(json).toMatchObject({ commandsWaiting: 1, nextReportMs: 3_000 });
 });
 
