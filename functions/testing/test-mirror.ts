@@ -43,10 +43,11 @@ export class TestMirror {
     }
   }
 
-  /** Both nodes report; without arguments, that the module is Protected. */
+  /** Both nodes report; without arguments, that the module is Protected. The primary logs `event`. */
   async report(
     primary: Partial<ModuleReport> = {},
     secondary: Partial<ModuleReport> = {},
+    event?: "serviceUp" | "serviceDown",
   ): Promise<void> {
     for (const nodeId of NODES) {
       const isPrimary = nodeId === this.#primary;
@@ -57,11 +58,14 @@ export class TestMirror {
         ...(isPrimary ? primary : secondary),
       }));
       const sentAtMs = this.#cp.clock.nowMs();
+      const draft = { atMs: sentAtMs, moduleId: "shop", severity: "S" } as const;
       await processReport(this.#cp, "prod", nodeId, {
         ...base,
         sentAtMs,
         modules,
         usage: this.usage.get(nodeId),
+        events:
+          isPrimary && event ? [{ ...draft, id: `${event}.${sentAtMs}`, kind: event, text: event }] : [],
       });
     }
   }

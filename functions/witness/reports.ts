@@ -9,6 +9,7 @@ import type { ApiFailure } from "#model/contract/errors.ts";
 import { failure } from "#model/contract/errors.ts";
 import type { EventDraft } from "#model/contract/status/events.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
+import { withMarkedAdvice } from "#model/states/advice-of-last-release.ts";
 import type { Versioned } from "../state/collection.ts";
 import { pendingCommands } from "../state/commands/operations.ts";
 import type { ControlPlane } from "../state/control-plane.ts";
@@ -83,7 +84,7 @@ export async function processReport(
   const node = { cluster: clusterId, node: nodeId };
   const drafts = events.map((draft) => fromNode(nodeId, draft, clock, nowMs));
   const record: ReportRecord = {
-    report,
+    report: withMarkedAdvice(report),
     receivedAtMs: nowMs,
     ...clock,
     ...(quietMs === REPORT_TIMEOUT_MS ? {} : { quietMs }),

@@ -15,6 +15,7 @@ function listText(names: readonly string[]): string {
 export function groupsFinding(
   { subject, remedy }: { readonly subject: string; readonly remedy: string },
   [one, other]: Pair<readonly string[]>,
+  differing = "the nodes",
 ): PreflightFinding {
   const onlyOn = ({ nodeId, value }: typeof one, peer: typeof one): string[] => {
     const names = [...new Set(value)].filter((name) => !peer.value.includes(name));
@@ -23,5 +24,5 @@ export function groupsFinding(
   const differences = [...onlyOn(one, other), ...onlyOn(other, one)];
   return differences.length === 0
     ? { subject, outcome: "green", text: `both nodes have ${listText(one.value)}` }
-    : { subject, outcome: "red", text: `the nodes differ: ${differences.join("; ")}`, remedy };
+    : { subject, outcome: "red", text: `${differing} differ: ${differences.join("; ")}`, remedy };
 }

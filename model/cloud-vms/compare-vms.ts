@@ -139,9 +139,8 @@ function identityFinding({ subject, remedy }: Check, pair: Pair<VmIdentity>): Pr
   const scopes = groupsFinding({ subject, remedy }, [
     { ...pair[0], value: one.scopes ?? [] },
     { ...pair[1], value: other.scopes ?? [] },
-  ]);
-  if (scopes.outcome === "red")
-    return { ...scopes, text: scopes.text.replace("the nodes", "the scopes") };
+  ], "the scopes");
+  if (scopes.outcome === "red") return scopes;
   return { subject, outcome: "green", text: `both nodes have ${identityText(one)}` };
 }
 

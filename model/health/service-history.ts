@@ -9,9 +9,6 @@ const CAUSE_LENGTH_MAX = 200;
 /** Tolerates the new clock estimate that dates each report. Shorter than the probe interval. */
 const CLOCK_JITTER_MS = 100;
 
-/** A placeholder for the cause until the old primary has reported it. */
-const TOOK_OVER = "took over";
-
 const Period = z.object({
   /** The id of the event that began the period. */
   id: z.string(),
@@ -25,6 +22,8 @@ const Period = z.object({
   toMs: z.nullable(z.number()),
   /** Why the service stopped answering. */
   cause: z.string(),
+  /** `cause` only names the new primary, until the old one has reported its own. */
+  isCausePending: z.optional(z.boolean()),
   isStopped: z.optional(z.boolean()),
   /** With `isStopped`: when the module was next asked to start. */
   stoppedUntilMs: z.optional(z.number()),
@@ -102,12 +101,13 @@ export function applyChange(periods: readonly Period[], change: ServiceChange): 
       const last = periods.findLast((one) => isOwn(one) && one.fromMs <= atMs + CLOCK_JITTER_MS);
       // The node's own report may arrive after an estimate, and corrects one that was too late.
       if (last === undefined) return [...periods];
-      if (last.toMs !== null && last.toMs <= atMs && !last.cause.endsWith(TOOK_OVER))
+      if (last.toMs !== null && last.toMs <= atMs && last.isCausePending !== true)
         return [...periods];
       const { cause, isStopped, plannedUntilMs } = change;
       const corrected = ended(last, Math.min(atMs, last.toMs ?? atMs), cause);
       return periods.with(periods.indexOf(last), {
         ...corrected,
+        ...(cause !== undefined && { isCausePending: undefined }),
         isStopped,
         ...(plannedUntilMs !== undefined && { plannedUntilMs }),
       });
@@ -122,11 +122,9 @@ export function applyChange(periods: readonly Period[], change: ServiceChange): 
     case "promoted":
       return changeOpen((one) => {
         if (one.nodeId === nodeId || one.prober !== undefined || one.fromMs > atMs) return one;
-        const cause =
-          one.lostAtMs === undefined
-            ? `${nodeId} ${TOOK_OVER}`
-            : `${one.nodeId} became unreachable`;
-        return ended(one, one.lostAtMs ?? atMs, cause);
+        return one.lostAtMs === undefined
+          ? { ...ended(one, atMs, `${nodeId} took over`), isCausePending: true }
+          : ended(one, one.lostAtMs, `${one.nodeId} became unreachable`);
       });
     case "vanished":
       return changeOpen((one) => {

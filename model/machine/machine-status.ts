@@ -17,9 +17,6 @@ export const hasMachineRuntime = (config: Pick<ModuleConfig, "user">): boolean =
 /** The `exec` of a machine's two checkers, which run in the agent. */
 export const MACHINE_CHECKER = "built-in";
 
-/** The failure of the checker `machine` after a `poweroff`. */
-export const MACHINE_STOPPED = "the machine has stopped";
-
 /** Holds the running machine's status and namespaces. */
 export const machineDirectory = (moduleId: string): string => `/run/mirrorfarm-${moduleId}.machine`;
 

@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { problemFinding } from "../states/findings.ts";
 import { newProblem } from "./problem.ts";
+import { PROBLEMS } from "./table.ts";
 
 test("a case is reported under its code, and values are inserted literally", () => {
   expect(newProblem("mountBypassed: second path", "cause", { path: "/$&/{path}" })).toEqual({
@@ -24,3 +25,10 @@ test.each([
     expect(problemFinding(problem)).toMatchObject({ outcome, remedy: "its own" });
   },
 );
+
+test("a row is marked as choosing a copy exactly if its remedy does so", () => {
+  const rows = Object.entries(PROBLEMS);
+  expect(rows.filter(([, { choosesCopy }]) => choosesCopy)).toEqual(
+    rows.filter(([, { remedy }]) => /force-primary|name the good copy/.test(remedy)),
+  );
+});

@@ -38,6 +38,7 @@ export function newProblem(key: Key, text: string, values: Record<string, unknow
     ...(hasTrait("failsDoctor")({ code }) ? { failsDoctor: true } : {}),
     text,
     ...(remedy === "" ? {} : { remedy }),
+    ...(PROBLEMS[key].choosesCopy && { choosesCopy: true }),
   };
 }
 

@@ -33,6 +33,8 @@ export type Row<Impact = string, Remedy extends string = string> = {
   /** Empty if the problem ends by itself, or its text says all that is known. */
   readonly remedy: Remedy;
   readonly traits: readonly Trait[];
+  /** See `NodeProblem`. Unlike a trait, it belongs to one case. */
+  readonly choosesCopy?: true;
 };
 
 export const withImpact =
@@ -45,6 +47,7 @@ export const withImpact =
 const service = withImpact("service");
 const failover = withImpact("failover");
 const none = withImpact("none");
+const choosingCopy = <R extends Row>(row: R): R => ({ ...row, choosesCopy: true });
 
 const STOP = "`mirrorfarm module stop {moduleId} --node {nodeId}`";
 const START = "`mirrorfarm module start {moduleId} --node {nodeId}`";
@@ -154,12 +157,12 @@ export const PROBLEMS = {
   directoryMissing: service(
     "mount the disk or a replacement; {nodeId} then continues automatically",
   ),
-  "directoryMissing: other files": service(
+  "directoryMissing: other files": choosingCopy(service(
     "mount the right disk. After a deliberate move, serve these files with `mirrorfarm module force-primary {moduleId} --to {nodeId}` or overwrite them with `mirrorfarm replication resync {moduleId} --node {nodeId} --full`",
-  ),
-  directoryReplaced: service(
+  )),
+  directoryReplaced: choosingCopy(service(
     "a running primary repairs this copy automatically. Otherwise mount the original disk, or choose the copy to serve with `mirrorfarm module force-primary {moduleId} --to NODE`",
-  ),
+  )),
   "directoryMissing: the peer serves": service(
     "mount the right disk, or overwrite these files from the primary with `mirrorfarm replication resync {moduleId} --node {nodeId} --full`",
   ),
@@ -169,9 +172,9 @@ export const PROBLEMS = {
   directoryAdded: failover(
     "copy the files to keep to {primaryId}, the last primary, then run `mirrorfarm module start {moduleId} --data-from {primaryId}`",
   ),
-  "directoryAdded: all are new": failover(
+  "directoryAdded: all are new": choosingCopy(failover(
     "name the good copy with `mirrorfarm module start {moduleId} --data-from {nodeId}` or `mirrorfarm module start {moduleId} --data-from {peerId}`; files that differ on the other node are set aside",
-  ),
+  )),
   restoreUnfinished: service(
     "repeat the restore with the same options and --node {nodeId}, or bring back the earlier files with `mirrorfarm backup restore {moduleId} --node {nodeId} --undo`",
   ),
@@ -211,13 +214,13 @@ export const PROBLEMS = {
     "check both disks and the network, and whether the application writes faster than the secondary can follow",
     ...RESYNC,
   ),
-  diverged: failover(
+  diverged: choosingCopy(failover(
     "keep the history of {peerId} with `mirrorfarm replication resync {moduleId} --full --node {nodeId}`, or that of {nodeId} with `mirrorfarm module force-primary {moduleId} --to {nodeId}`; the other history's differing files are set aside",
     "blocksResync",
-  ),
-  "diverged: no primary": failover(
+  )),
+  "diverged: no primary": choosingCopy(failover(
     "start or reconnect {peerId} to compare both histories. If that node does not serve, keep its history with `mirrorfarm module force-primary {moduleId} --to {peerId}`, or that of {nodeId} with `mirrorfarm module force-primary {moduleId} --to {nodeId}`",
-  ),
+  )),
   asideFull: failover(
     "free some space, or list the sets with `mirrorfarm replication aside ls {moduleId} --node {nodeId}` and delete one that you do not need with `mirrorfarm replication aside purge {moduleId} --node {nodeId} --set SET`; the resync is retried every minute. To overwrite this node's files without a copy, run `mirrorfarm module start {moduleId} --discard {nodeId}`",
   ),

@@ -8,7 +8,7 @@ import { isLostByPeer, markSuperseded } from "./freshness.ts";
 import { healthLabel } from "./module-health.ts";
 import { problemsIn, problemsOf, withoutSymptoms } from "./problems.ts";
 import { type HealthEvidence, localHealth, reportedHealth } from "./reported-health.ts";
-import { safeReason } from "./safe-advice.ts";
+import { safeExplanation } from "./safe-advice.ts";
 
 const WITNESS = { epoch: 1, primary: "node1", inSync: ["node1", "node2"] };
 const TAKEN_OVER = { epoch: 2, primary: "node2", inSync: ["node2"] };
@@ -311,11 +311,13 @@ test("a node advises a force only if its peer does not answer, and after a check
     roundTripMs: null,
     lastHeardMs: null,
   };
-  const why = "waiting for node1, or for force-primary";
-  expect(safeReason(why, () => [link])).toBe(
-    `${why}; before a force, check the service from a client`,
-  );
-  expect(safeReason(why, () => [{ ...link, isBlocked: true }])).toMatch(
-    /^no heartbeats.*\(UDP 7402 by default\)$/,
-  );
+  const reason = "waiting for node1, or for force-primary";
+  expect(safeExplanation({ reason, advice: "force" }, () => [link])).toEqual({
+    reason: `${reason}; before a force, check the service from a client`,
+    advice: "force",
+  });
+  expect(safeExplanation({ reason, advice: "force" }, () => [{ ...link, isBlocked: true }])).toEqual({
+    reason: expect.stringMatching(/^no heartbeats.*\(UDP 7402 by default\)$/),
+  });
+  expect(safeExplanation({ reason }, () => [link])).toEqual({ reason });
 });

@@ -4,7 +4,7 @@
  * seen. A control plane with several processes also reads the contacts that the others recorded.
  * An agent's `run` identifies its process and machine, and `hears` lists the peers that it can reach.
  */
-import { ACCEPT_CONDITION, type TakeoverAnswer } from "#model/contract/agent/agent-run.ts";
+import type { TakeoverAnswer } from "#model/contract/agent/agent-run.ts";
 import { type ApiFailure, failure } from "#model/contract/errors.ts";
 import {
   type AgentRun,
@@ -182,7 +182,7 @@ export class Incumbents {
         pairs.push(`${peer.nodeId}=${peer.waiting.machine}`);
     }
     const words = pairs.slice(0, ACCEPT_NODES_MAX).sort().join(" ");
-    return `${ACCEPT_CONDITION} mirrorfarm --cluster ${clusterId} node accept ${words}`;
+    return `If the previous machines are off and these have their disks, run: mirrorfarm --cluster ${clusterId} node accept ${words}`;
   }
 
   async #neighboursOf(clusterId: string, nodeId: string): Promise<readonly Peer[]> {
@@ -273,7 +273,7 @@ export class Incumbents {
       duplicate.text === text &&
       atMs - duplicate.atMs < DUPLICATE_REFRESH_MS;
     if (record !== null && !isRecorded) {
-      const second = { text, instanceId, atMs };
+      const second = { text, instanceId, atMs, ...(remedy !== null && { awaitsOperator: true }) };
       // After a write conflict, the next refusal records the duplicate.
       await this.#cp.incumbents.write(clusterId, nodeId, record.version, {
         ...record.value,

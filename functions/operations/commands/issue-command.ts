@@ -1,7 +1,7 @@
 /** Turns a user's or a job's command into an operation. The caller has checked the role. */
 
 import { commandName, restoreOfReason } from "#model/backup/restore-reason.ts";
-import type { CommandRequest, Operation } from "#model/contract/agent/commands.ts";
+import type { CommandRequest, JobName, Operation } from "#model/contract/agent/commands.ts";
 import type { ClusterSettings, ModuleEntry } from "#model/contract/cluster/configuration.ts";
 import type { ApiFailure } from "#model/contract/errors.ts";
 import type { PossibleLoss } from "#model/quorum/possible-loss.ts";
@@ -37,6 +37,7 @@ export async function issueCommand(
   id: string,
   actor: string,
   request: CommandRequest,
+  job?: JobName,
 ): Promise<Result<Operation, ApiFailure>> {
   const { cp } = deps;
   const clusterId = found.cluster.settings.id;
@@ -80,6 +81,7 @@ export async function issueCommand(
     ...(request.paths === undefined ? {} : { paths: request.paths }),
     ...(request.checker === undefined ? {} : { checker: request.checker }),
     ...(reason === undefined ? {} : { reason }),
+    ...(job === undefined ? {} : { job }),
     ...(loss === undefined ? {} : { loss: loss.text }),
   });
   if (!created.ok || existing !== null) return created;

@@ -3,7 +3,6 @@
  * the address driver's cloud checks.
  */
 
-import { ACCEPT_CONDITION } from "#model/contract/agent/agent-run.ts";
 import type { PreflightFinding, PreflightOutcome } from "#model/contract/diagnostics/preflight.ts";
 import type { ModuleOnNode, ModuleView, NodeView } from "#model/contract/status/snapshot.ts";
 import { hasCode, hasTrait } from "#model/problems/problem.ts";
@@ -179,7 +178,7 @@ function versionFinding(node: ModuleOnNode, module: ModuleView): PreflightFindin
 }
 
 function connectionFinding(
-  { id, enrolled, silent, lastReportAtMs, warnings }: NodeView,
+  { id, enrolled, silent, lastReportAtMs, acceptRemedy }: NodeView,
   nowMs: number,
 ): PreflightFinding {
   const subject = `control plane connection of ${id}`;
@@ -189,7 +188,7 @@ function connectionFinding(
       ? "never connected"
       : `no report for ${secondsText(nowMs - lastReportAtMs)}`;
   const remedy =
-    warnings.find((text) => text.includes(ACCEPT_CONDITION)) ??
+    acceptRemedy ??
     (enrolled
       ? "check that the node and its agent are running and can reach the control plane"
       : "join that node to the cluster");

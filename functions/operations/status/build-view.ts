@@ -83,6 +83,7 @@ function nodePart(source: ViewSource, id: string, addresses: Record<string, stri
   const current = currentReport(source.reports, id, source.nowMs);
   const problems =
     current === null ? [] : [...releaseProblems(id, current), ...(current.problems ?? [])];
+  const duplicate = recentDuplicate(source, id);
   return {
     part: "node",
     id,
@@ -103,9 +104,10 @@ function nodePart(source: ViewSource, id: string, addresses: Record<string, stri
     modules: report?.report.modules.map(({ moduleId }) => moduleId) ?? [],
     warnings: [
       ...(report?.report.warnings ?? []),
-      ...duplicateWarning(source, id),
+      ...(duplicate === undefined ? [] : [duplicate.text]),
       ...newerConfiguration(source, id),
     ],
+    ...(duplicate?.awaitsOperator && { acceptRemedy: duplicate.text }),
   };
 }
 
@@ -123,9 +125,9 @@ function newerConfiguration({ cluster, reports }: ViewSource, id: string): reado
 /** How long the warning about a duplicate machine lasts after its last refused request. */
 const DUPLICATE_WARNING_MS = 60_000;
 
-function duplicateWarning({ incumbents, nowMs }: ViewSource, id: string): readonly string[] {
+function recentDuplicate({ incumbents, nowMs }: ViewSource, id: string): IncumbentRecord["second"] {
   const second = incumbents.get(id)?.second;
-  return second === undefined || nowMs - second.atMs > DUPLICATE_WARNING_MS ? [] : [second.text];
+  return second && nowMs - second.atMs <= DUPLICATE_WARNING_MS ? second : undefined;
 }
 
 const EXPLANATION_CHARS_MAX = 1000;

@@ -50,10 +50,14 @@ test.each([
   expect(module.health).toBe("Protected");
 });
 
+const FORCE = "waiting for node1; if that node is permanently lost, force-primary promotes this copy";
+const DATA_FROM = "if it is lost, name the good copy with `module start MODULE --data-from NODE`";
+
 test.each([
-  "waiting for node1; if that node is permanently lost, force-primary promotes this copy",
-  "if it is lost, name the good copy with `module start MODULE --data-from NODE`",
-])("if both nodes report, missing heartbeats replace the reason: %s", async (why) => {
+  ["0.7.0", { why: "start with --data-from", choosesCopy: true }],
+  ["0.6.0", { why: FORCE }],
+  ["0.6.0", { why: DATA_FROM }],
+])("if both nodes report, missing heartbeats replace the reason of %s: %j", async (agentVersion, fields) => {
   const link = {
     peer: "node1",
     network: "default",
@@ -62,17 +66,23 @@ test.each([
     roundTripMs: null,
     lastHeardMs: null,
   };
-  const seen = await statusAfter([report("ALONE"), { ...report("WAIT", { why }), links: [link] }]);
+  const seen = await statusAfter([report("ALONE"), { ...report("WAIT", fields), agentVersion, links: [link] }]);
   expect(seen.module.why).toMatch(/no heartbeats from node1.*UDP 7402/);
   expect(JSON.stringify(seen)).not.toMatch(/force-primary|data-from|module start/);
 });
 
-test.each(["directoryReplaced", "directoryMissing: other files"] as const)(
-  "%s advises a force only while the peer does not serve",
-  async (key) => {
-    const problems = [newProblem(key, "wrong disk", { moduleId: "shop", nodeId: "node2" })];
+test.each([
+  ["directoryReplaced", "0.7.0"],
+  ["directoryMissing: other files", "0.7.0"],
+  ["directoryReplaced", "0.6.0"],
+] as const)(
+  "%s of %s advises a force only while the peer does not serve",
+  async (key, agentVersion) => {
+    const problem = newProblem(key, "wrong disk", { moduleId: "shop", nodeId: "node2" });
+    const problems = [agentVersion === "0.6.0" ? { ...problem, choosesCopy: undefined } : problem];
+    const own = { ...report("WAIT", { problems }), agentVersion };
     const advice = async (peer: "ALONE" | "WAIT"): Promise<string> =>
-      JSON.stringify((await statusAfter([report(peer), report("WAIT", { problems })])).doctor);
+      JSON.stringify((await statusAfter([report(peer), own])).doctor);
     expect(await advice("ALONE")).not.toContain("force-primary");
     expect(await advice("WAIT")).toContain("force-primary");
   },

@@ -1,11 +1,13 @@
 /** Names a module's running job or failed restore, in place of advice that would interfere with it. */
+import type { ModuleReport } from "#model/contract/agent/report.ts";
 import type { FailedRestore } from "#model/contract/jobs/backups.ts";
 import type { Job } from "#model/contract/jobs/jobs.ts";
 import type { NodeProblem } from "#model/contract/status/problems.ts";
 import type { ModuleOnNode } from "#model/contract/status/snapshot.ts";
 import { jobTitle } from "#model/jobs/job-text.ts";
 import { hasCode } from "#model/problems/problem.ts";
-import { choosesCopy, hasPrimary, jobAdvice, restoreAdvice } from "#model/states/safe-advice.ts";
+import { STOPPED_REASON } from "#model/quorum/explanation.ts";
+import { hasPrimary, jobAdvice, restoreAdvice } from "#model/states/safe-advice.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";
 import { jobInCluster } from "../jobs/engine/job-store.ts";
 import type { Part } from "./build-view.ts";
@@ -42,17 +44,18 @@ type Cause = {
 };
 
 function withCause(module: ModulePart, { text, remedy }: Cause): ModulePart {
-  const isReplaced = (advice = ""): boolean => remedy !== undefined && choosesCopy(advice);
-  const reword = (why: string): string =>
-    isReplaced(why)
-      ? `waiting ${text}`
-      : why.replaceAll("stopped: start the module to rejoin", `stopped ${text}`).slice(0, 1000);
+  const isReplaced = ({ choosesCopy }: ModuleReport | NodeProblem): boolean =>
+    remedy !== undefined && choosesCopy === true;
+  const reword = (report: ModuleReport): ModuleReport =>
+    isReplaced(report)
+      ? { ...report, why: `waiting ${text}`, choosesCopy: undefined }
+      : { ...report, why: report.why.replace(STOPPED_REASON, `stopped ${text}`).slice(0, 1000) };
   const nodes = module.nodes.map((node) => ({
     ...node,
-    report: node.report && { ...node.report, why: reword(node.report.why) },
+    report: node.report && reword(node.report),
     problems: node.problems?.map((one) =>
-      isReplaced(one.remedy) || (remedy !== undefined && hasCode("directoryAdded")(one))
-        ? { ...one, remedy }
+      isReplaced(one) || (remedy !== undefined && hasCode("directoryAdded")(one))
+        ? { ...one, remedy, choosesCopy: undefined }
         : one,
     ),
   }));
@@ -61,7 +64,7 @@ function withCause(module: ModulePart, { text, remedy }: Cause): ModulePart {
     return { ...module, nodes, why: `The module is stopped ${text}.` };
   const why = module.nodes.reduce(
     (all, { report }) =>
-      report?.why ? all.replaceAll(report.why.replace(/\.$/, ""), () => reword(report.why)) : all,
+      report?.why ? all.replaceAll(report.why.replace(/\.$/, ""), () => reword(report).why) : all,
     module.why,
   );
   return { ...module, nodes, why: why.slice(0, 1000) };

@@ -9,6 +9,7 @@ import { commandName } from "#model/backup/restore-reason.ts";
 import type {
   CommandRequest,
   CommandResult,
+  JobName,
   NodeCommand,
   NodeCommandKind,
   Operation,
@@ -45,6 +46,7 @@ export interface Plan {
   readonly paths?: string[];
   readonly checker?: string;
   readonly reason?: string;
+  readonly job?: JobName;
   readonly loss?: string;
   /** Nodes per phase. */
   readonly phases: readonly (readonly string[])[];
@@ -162,7 +164,7 @@ export async function pendingCommands(
 }
 
 function asCommand(operation: Operation, step: OperationStep, nowMs: number): NodeCommand {
-  const { node, dataFrom, epoch, forMs, reason, applies } = operation;
+  const { node, dataFrom, epoch, forMs, reason, job, applies } = operation;
   // The epoch is not checked for a version change, whose own steps start new epochs, or for the
   // start of a node that only receives a resync.
   const isReceiver = step.kind === "start" && dataFrom !== step.nodeId;
@@ -187,6 +189,7 @@ function asCommand(operation: Operation, step: OperationStep, nowMs: number): No
     ...(operation.paths === undefined ? {} : { paths: operation.paths }),
     ...(operation.checker === undefined ? {} : { checker: operation.checker }),
     ...(reason === undefined ? {} : { reason }),
+    ...(job === undefined ? {} : { job }),
   };
 }
 

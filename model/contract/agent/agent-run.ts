@@ -51,6 +51,3 @@ export type TakeoverAnswer = z.infer<typeof TakeoverAnswer>;
 
 /** `POST /v1/clusters/:c/nodes/:n/acceptance` names a waiting machine, as the node's warning does. */
 export const AcceptRequest = z.object({ machine: Id });
-
-/** Begins the remedy in the warning of a node whose new machine awaits an operator. */
-export const ACCEPT_CONDITION = "If the previous machines are off and these have their disks, run:";

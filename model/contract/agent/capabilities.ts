@@ -25,6 +25,9 @@ export const tooOldText = (node: string, release = "before 0.6.0"): string =>
 /** An earlier agent reads by-module settings with `public` as if they listed no module. */
 export const understandsPublicSettings = (release: string): boolean => isAtLeast(release, 7);
 
+/** An earlier agent does not report `choosesCopy`. */
+export const marksAdvice = (release: string): boolean => isAtLeast(release, 7);
+
 export type AgentCapability =
   /** `AGENT_CAPABILITIES` and `restoreChecks` are announced only for a control plane of 0.6.0. */
   | ("repair" | "resume" | "restoreChecks")

@@ -98,6 +98,10 @@ export const NodeCommandKind = z.enum([
 ]);
 export type NodeCommandKind = z.infer<typeof NodeCommandKind>;
 
+/** The job that has sent a command. Since 0.7.0. */
+export const JobName = z.object({ id: Id, title: Sentence });
+export type JobName = z.infer<typeof JobName>;
+
 export const NodeCommand = z.object({
   id: Id,
   operationId: Id,
@@ -113,6 +117,7 @@ export const NodeCommand = z.object({
   paths: z.optional(RepairPaths),
   checker: z.optional(Word),
   reason: z.optional(Sentence),
+  job: z.optional(JobName),
   withoutWitness: z.optional(z.boolean()),
   /** The module version that this operation puts into effect. */
   applies: z.optional(VersionId),
@@ -183,6 +188,7 @@ export const Operation = z.object({
   paths: z.optional(RepairPaths),
   checker: z.optional(Word),
   reason: z.optional(Sentence),
+  job: z.optional(JobName),
   /** The possible data loss, as estimated when the command was requested. */
   loss: z.optional(Sentence),
   /** The module version that this operation puts into effect. */

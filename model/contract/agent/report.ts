@@ -230,6 +230,8 @@ export const ModuleReport = z.object({
   readiness: Readiness,
   /** The reason for the state, including what a node in WAIT is waiting for. */
   why: Sentence,
+  /** `why` asks the operator to choose a copy, which can lose data. Since 0.7.0. */
+  choosesCopy: z.optional(z.boolean()),
   sinceMs: UnixMs,
   quorum: z.nullable(QuorumFacts),
   replication: z.nullable(ReplicationFacts),

@@ -155,6 +155,8 @@ export const JobTask = z.object({
   windowEndsAtMs: z.optional(UnixMs),
   /** A cluster's task has succeeded, and whether it had anything to change. Since 0.7.0. */
   isChanged: z.optional(z.boolean()),
+  /** The task has succeeded, but `text` is a warning. Since 0.7.0. */
+  isWarning: z.optional(z.boolean()),
   steps: z.array(JobStep),
 });
 export type JobTask = z.infer<typeof JobTask>;

@@ -23,10 +23,14 @@ export const NodeProblem = z.object({
   failsDoctor: z.optional(z.boolean()),
   /** The path that `module path add` or `module path ignore` takes to end the problem. */
   path: z.optional(z.string().check(z.maxLength(4096))),
+  /** The remedy is to replicate `path`. Since 0.7.0. */
+  addsPath: z.optional(z.boolean()),
   /** The cause, with the path, port, process or exit code involved. */
   text: Sentence,
   /** The operator's next step. */
   remedy: z.optional(Sentence),
+  /** The remedy asks the operator to choose a copy, which can lose data. Since 0.7.0. */
+  choosesCopy: z.optional(z.boolean()),
 });
 export type NodeProblem = z.infer<typeof NodeProblem>;
 

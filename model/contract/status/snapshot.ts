@@ -129,6 +129,8 @@ export const NodeView = z.object({
   /** The modules in its last report, including those that it is still uninstalling. */
   modules: z.optional(z.array(ModuleName)),
   warnings: z.array(Sentence),
+  /** The warning with the command that accepts a waiting machine as this node. Since 0.7.0. */
+  acceptRemedy: z.optional(Sentence),
   /** Node-level problems; empty while `silent`. */
   problems: z.optional(z.array(NodeProblem)),
   /** Absent while `silent`. */

@@ -1,6 +1,7 @@
 /** What a node may do, given the status of its copy (copy-status.ts). */
 import type { BootMs } from "../../shared/ids.ts";
 import type { CopyStatus } from "../copy-status.ts";
+import { advisingForce, type Explanation } from "../explanation.ts";
 import type { PeerState } from "../peer-state.ts";
 import type { NodeEvent } from "../types.ts";
 import { lastPrimary, livePeer } from "./facts.ts";
@@ -53,17 +54,18 @@ export function awaitsCopyChoice({ role, dataFrom, durable, copy, config }: Node
 export function copyObstacle(
   s: NodeState,
   nowMs: BootMs,
-): { reason: string; cause?: "addedCopy" } | null {
+): (Explanation & { cause?: "addedCopy" }) | null {
   const { copy, dataFrom, config } = s;
   if (copy === null) return null;
-  if (copy.kind === "checking" || isCopyInvalid(s)) return { reason: copy.reason };
+  if (copy.kind === "checking" || isCopyInvalid(s))
+    return copy.kind === "edited" ? advisingForce(copy.reason) : { reason: copy.reason };
   if (copy.kind !== "added" || dataFrom === config.self) return null;
   if (dataFrom !== null) {
     const named = livePeer(s, dataFrom, nowMs);
     if (named?.outdated !== true || copy.areAllNew)
       return { reason: `${copy.reason}: waiting for ${dataFrom}, named as the good copy` };
     const reason = `${copy.reason} and ${dataFrom} cannot serve: ${copyChoiceText(s, named)}`;
-    return { reason, cause: "addedCopy" };
+    return { reason, advice: "dataFrom", cause: "addedCopy" };
   }
   for (const id of config.peers) {
     const peer = livePeer(s, id, nowMs);
@@ -72,7 +74,7 @@ export function copyObstacle(
     const cause = added === "hasData" ? `${id} has files there` : `${id} may have files there`;
     const connect = peer === null ? `start ${id} or check its heartbeats; if it is lost, ` : "";
     const reason = `${copy.reason} and ${cause}: ${connect}${copyChoiceText(s, peer)}`;
-    return added === "hasData" ? { reason, cause: "addedCopy" } : { reason };
+    return { reason, advice: "dataFrom", ...(added === "hasData" && { cause: "addedCopy" }) };
   }
   return null;
 }

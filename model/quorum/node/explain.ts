@@ -1,6 +1,7 @@
 import { assertNever } from "../../shared/assert.ts";
 import type { BootMs } from "../../shared/ids.ts";
 import { oneSentence } from "../../shared/one-sentence.ts";
+import { advisingForce, type Explanation, STOPPED_REASON } from "../explanation.ts";
 import {
   awaitsRestoreCheck,
   connectedPeer,
@@ -22,13 +23,20 @@ export function explain(s: NodeState, nowMs: BootMs): string {
   return oneSentence(maintenance === null ? roleText : `${untilText(maintenance)}; ${roleText}`);
 }
 
+/** The choice of a copy that {@link explain} advises, if any. */
+export function adviceOf(s: NodeState, nowMs: BootMs): Explanation["advice"] {
+  if (s.role.kind === "waiting") return explainWaiting(s, nowMs).advice;
+  if (s.role.kind !== "leading" || s.role.fencedSinceMs === null) return undefined;
+  return explainFenced(s, s.role, nowMs).advice;
+}
+
 function explainRole(s: NodeState, nowMs: BootMs): string {
   const { role } = s;
   switch (role.kind) {
     case "stopped":
-      return "stopped: start the module to rejoin";
+      return STOPPED_REASON;
     case "waiting":
-      return explainWaiting(s, nowMs);
+      return explainWaiting(s, nowMs).reason;
     case "following":
       return explainFollowing(s, nowMs);
     case "candidate":
@@ -52,29 +60,39 @@ function explainRole(s: NodeState, nowMs: BootMs): string {
   }
 }
 
-function explainWaiting(s: NodeState, nowMs: BootMs): string {
+function explainWaiting(s: NodeState, nowMs: BootMs): Explanation {
   const intent = promotionIntent(s, nowMs);
-  if (intent.kind === "wait") return intent.reason;
+  if (intent.kind === "wait") return intent;
   if (intent.kind === "resume" && awaitsRestoreCheck(s)) {
-    return (
+    return advisingForce(
       "rebooted and cannot rule out a restored disk snapshot: waiting for " +
-      `${s.config.peers.join(", ")} or the control plane, or for force-primary`
+        `${s.config.peers.join(", ")} or the control plane, or for force-primary`,
     );
   }
-  const verb = intent.kind === "resume" ? "resuming as primary" : "taking over";
-  const waiting = isWitnessUnreachable(s, nowMs)
-    ? `the control plane ${witnessFailureText(s)}: waiting for it or the peer`
-    : (missingReportText(s) ?? "waiting for quorum");
-  return `${verb}: ${intent.reason}; ${waiting}`;
+  const goal = `${intent.kind === "resume" ? "resuming as primary" : "taking over"}: ${intent.reason}`;
+  if (isWitnessUnreachable(s, nowMs)) {
+    const failure = `the control plane ${witnessFailureText(s)}`;
+    return { reason: `${goal}; ${failure}: waiting for it or the peer` };
+  }
+  return withMissingReport(s, goal) ?? { reason: `${goal}; waiting for quorum` };
+}
+
+function explainFenced(s: NodeState, role: LeadingRole, nowMs: BootMs): Explanation {
+  const fenced = `fenced: no quorum for epoch ${role.epoch}`;
+  if (isWitnessUnreachable(s, nowMs))
+    return { reason: `${fenced} and the control plane ${witnessFailureText(s)}` };
+  return withMissingReport(s, fenced) ?? { reason: fenced };
 }
 
 /** A witness that has lost its store grants nothing until every node has reported. */
-function missingReportText({ witness, config }: NodeState): string | null {
+function withMissingReport({ witness, config }: NodeState, text: string): Explanation | null {
   const record = witness.record?.known;
   if (record?.isRecovering !== true) return null;
   const missing = config.peers.find((id) => !record.reports.some(({ nodeId }) => nodeId === id));
   if (missing === undefined) return null;
-  return `the restored witness needs a report from ${missing}: start that node, or use force-primary`;
+  return advisingForce(
+    `${text}; the restored witness needs a report from ${missing}: start that node, or use force-primary`,
+  );
 }
 
 function explainFollowing(s: NodeState, nowMs: BootMs): string {
@@ -101,13 +119,7 @@ function explainFollowing(s: NodeState, nowMs: BootMs): string {
 }
 
 function explainLeading(s: NodeState, role: LeadingRole, nowMs: BootMs): string {
-  if (role.fencedSinceMs !== null) {
-    const fenced = `fenced: no quorum for epoch ${role.epoch}`;
-    if (isWitnessUnreachable(s, nowMs))
-      return `${fenced} and the control plane ${witnessFailureText(s)}`;
-    const missingReport = missingReportText(s);
-    return missingReport === null ? fenced : `${fenced}; ${missingReport}`;
-  }
+  if (role.fencedSinceMs !== null) return explainFenced(s, role, nowMs).reason;
   if (!role.hasServed) return "becoming primary: applying received writes";
   if (role.handover?.goal === "stop" && role.handover.to === null) return "stopping";
   if (role.handover !== null) return "switchover in progress";

@@ -1,5 +1,6 @@
 import type { BootMs } from "../../shared/ids.ts";
 import { isInherited } from "../durable-state.ts";
+import type { Explanation } from "../explanation.ts";
 import { hasLentVote, type PeerState } from "../peer-state.ts";
 import { copyChoiceText, copyObstacle, freshStart } from "./copy.ts";
 import { isDiverged, resumedForce } from "./diverged-copy.ts";
@@ -35,12 +36,13 @@ export type PromotionIntent =
   | { readonly kind: "lead"; readonly purpose: Purpose; readonly reason: string }
   /** Continue in the epoch of which this node is already primary. */
   | { readonly kind: "resume"; readonly reason: string }
-  | { readonly kind: "wait"; readonly reason: string; readonly cause?: WaitCause };
+  | (Explanation & { readonly kind: "wait"; readonly cause?: WaitCause });
 
 /** A failover rule, or a choice of the good copy: at the first start, or for an added directory. */
 export type WaitCause = "blocked" | "firstCopy" | "addedCopy";
 
 const wait = (reason: string): PromotionIntent => ({ kind: "wait", reason });
+const waitOrForce = (reason: string): PromotionIntent => ({ kind: "wait", reason, advice: "force" });
 
 export const promotionIntent = (s: NodeState, nowMs: BootMs): PromotionIntent =>
   restrictInMaintenance(s, unrestrictedIntent(s, nowMs));
@@ -72,7 +74,7 @@ function unrestrictedIntent(s: NodeState, nowMs: BootMs): PromotionIntent {
   if (s.durable.outdated) {
     const purpose = freshStart(s, nowMs);
     if (purpose !== null) return { kind: "lead", purpose, reason: "named as the good copy" };
-    return isDiverged(s) ? asDiverged(s, nowMs) : wait(outdatedText(s, nowMs));
+    return isDiverged(s) ? asDiverged(s, nowMs) : asOutdated(s, nowMs);
   }
   return s.durable.primary === s.config.self ? asLastPrimary(s, nowMs) : asSecondary(s, nowMs);
 }
@@ -100,28 +102,29 @@ function hasPeerReturned(s: NodeState, nowMs: BootMs): boolean {
   return seemsLeasedToPeer(s, nowMs) && !isListedByWitness(s);
 }
 
-function outdatedText(s: NodeState, nowMs: BootMs): string {
+function asOutdated(s: NodeState, nowMs: BootMs): PromotionIntent {
   const peer = lastPrimary(s);
   if (isInherited(s.durable)) {
-    return `this machine has the last primary's data disk: it serves unless ${peer} takes over`;
+    return wait(`this machine has the last primary's data disk: it serves unless ${peer} takes over`);
   }
   // A replaced node is behind its watermark too, but has never held a copy.
   if (isRestored(s) && s.durable.copyHistoryId !== null) {
-    return (
+    return waitOrForce(
       `${RESTORED}: waiting for ${peer}; if no node has a current copy, ` +
-      "put the original disks back, or use force-primary and lose the later writes"
+        "put the original disks back, or use force-primary and lose the later writes",
     );
   }
   if (s.durable.primary === s.config.self && !isRequired(s, peer)) {
-    return (
+    return waitOrForce(
       "this node was the last primary, but cannot verify that its files are the ones it served; " +
-      "if they are, force-primary promotes this copy"
+        "if they are, force-primary promotes this copy",
     );
   }
-  return (
-    awaitedPeerText(s, nowMs) ??
+  const awaited = awaitedPeerText(s, nowMs);
+  if (awaited !== null) return wait(awaited);
+  return waitOrForce(
     `this copy may lack acknowledged writes: waiting for ${peer}; ` +
-      "if that node is permanently lost, force-primary promotes this copy and reports the possible data loss"
+      "if that node is permanently lost, force-primary promotes this copy and reports the possible data loss",
   );
 }
 
@@ -134,14 +137,15 @@ function firstStart(s: NodeState, nowMs: BootMs): PromotionIntent {
     return wait("this module has had a primary: reading the quorum record from the control plane");
   }
   if (s.durable.outdated) {
-    return wait("the quorum state of this node was lost: waiting for its peer, or force-primary");
+    return waitOrForce("the quorum state of this node was lost: waiting for its peer, or force-primary");
   }
   if (s.dataFrom === self) return first("person", "an operator named this node as the good copy");
   if (s.dataFrom !== null) return wait(`waiting for ${s.dataFrom}, named as the good copy`);
   const unreachable = peers.filter((id) => livePeer(s, id, nowMs) === null);
   if (unreachable.length > 0) {
     const names = unreachable.join(", ");
-    return wait(`first start: waiting for ${names}, or for an operator to name the good copy`);
+    const reason = `first start: waiting for ${names}, or for an operator to name the good copy`;
+    return { kind: "wait", reason, advice: "dataFrom" };
   }
   const live = livePeers(s, nowMs);
   const unchecked = live.find((peer) => peer.data === "unknown" && isAvailable(peer));
@@ -151,7 +155,7 @@ function firstStart(s: NodeState, nowMs: BootMs): PromotionIntent {
   const isFresh = (peer: PeerState) => peer.data === "empty" && !peer.outdated && peer.epoch === 0;
   if (s.data !== "empty" || !live.every(isFresh)) {
     const reason = `first start: ${copyChoiceText(s, live[0] ?? null)}`;
-    return { kind: "wait", cause: "firstCopy", reason };
+    return { kind: "wait", cause: "firstCopy", reason, advice: "dataFrom" };
   }
   const idle = live.find((peer) => !isAvailable(peer));
   if (idle !== undefined) {
@@ -212,10 +216,10 @@ function afterUncleanBoot(s: NodeState, nowMs: BootMs): PromotionIntent {
   // This wait has no timeout, because this copy lacks writes that the peer holds. If the peer
   // cannot reach the witness, the pair decides (pair-vote.ts).
   if (better !== undefined && (!hasLentVote(better) || mayReturnVote(s))) {
-    const off = "; failover is off: run force-primary on that node";
-    return wait(
-      `this node crashed: ${better.nodeId} did not and has priority${s.config.hasFailover ? "" : off}`,
-    );
+    const reason = `this node crashed: ${better.nodeId} did not and has priority`;
+    return s.config.hasFailover
+      ? wait(reason)
+      : waitOrForce(`${reason}; failover is off: run force-primary on that node`);
   }
   if (live.length < s.config.peers.length) {
     if (nowMs < s.bootWaitUntilMs) return wait(bootWaitText(s));
@@ -233,7 +237,7 @@ function asSecondary(s: NodeState, nowMs: BootMs): PromotionIntent {
   if (s.durable.lentVote !== undefined) {
     const awaited = awaitedPeerText(s, nowMs);
     if (awaited !== null) return wait(awaited);
-    return wait(
+    return waitOrForce(
       `the tie-breaker gave this node's vote to ${last}, which may have continued alone: waiting for it; ` +
         "if that node is down, force-primary promotes this copy",
     );
@@ -245,7 +249,7 @@ function asSecondary(s: NodeState, nowMs: BootMs): PromotionIntent {
     return { kind: "lead", purpose, reason: `switchover from ${release.from}` };
   }
   if (!s.config.hasFailover) {
-    return wait(`failover is off: waiting for ${last}; use force-primary to promote this node`);
+    return waitOrForce(`failover is off: waiting for ${last}; use force-primary to promote this node`);
   }
   const peer = livePeer(s, last, nowMs);
   if (peer !== null) return withLiveLastPrimary(s, peer, nowMs);
@@ -292,7 +296,7 @@ function isRecordedSinceWaiting(s: NodeState): boolean {
 
 function promote(s: NodeState, nowMs: BootMs, reason: string): PromotionIntent {
   if (awaitsSplitbrain(s, nowMs)) {
-    return wait(`${reason}; waiting for a <splitbrain> host to answer, or for force-primary`);
+    return waitOrForce(`${reason}; waiting for a <splitbrain> host to answer, or for force-primary`);
   }
   const purpose = { kind: "promote", release: null, isLastResort: s.durable.isUnclean } as const;
   return { kind: "lead", purpose, reason };

@@ -38,10 +38,8 @@ export const withoutOutdated = (
   replicated: readonly string[],
 ): NodeProblem[] =>
   problems.filter(
-    ({ path, remedy }) =>
-      path === undefined ||
-      !remedy?.includes("module path add") ||
-      !replicated.some((one) => isInside(one, path)),
+    ({ path, addsPath }) =>
+      path === undefined || addsPath !== true || !replicated.some((one) => isInside(one, path)),
   );
 
 export function pathProblems(findings: PathFindings): NodeProblem[] {
@@ -50,6 +48,7 @@ export function pathProblems(findings: PathFindings): NodeProblem[] {
     ...newProblem(key, text, { moduleId, nodeId, path: shellWord(path) }),
     ...(isAlert ? { failsDoctor: true } : {}),
     path,
+    ...((key === "configurationDiffers" || key === "stateNotReplicated") && { addsPath: true }),
   });
   const grouped = <File extends UsedFile>(
     files: readonly File[],

@@ -44,31 +44,35 @@ function hasRevoked(
   );
 }
 
+/** `blocksUse`: the account cannot run the application as it is. */
+type LoginDifference = { readonly text: string; readonly blocksUse?: true };
+
 /** `canJoin`: this node has the group, and it is not one of administrators. */
 function loginDifference(
   wanted: ManifestAccount,
-  found: ManifestAccount,
+  found: ManifestAccount | undefined,
   canJoin: (group: string) => boolean,
-): string | undefined {
-  const [theirs, ours] = [wanted.user, found.user];
+): LoginDifference | undefined {
+  const [theirs, ours] = [wanted.user, found?.user];
   if (theirs === null || ours === null) return undefined;
+  if (found === undefined || ours === undefined) return { text: "is missing", blocksUse: true };
   const lacking = theirs.groups.find((group) => !ours.groups.includes(group) && canJoin(group));
-  if (lacking !== undefined) return `is not in the group ${lacking}`;
+  if (lacking !== undefined) return { text: `is not in the group ${lacking}`, blocksUse: true };
   const isComparable = (wanted.isAdministrator === true) === (found.isAdministrator === true);
   if (isComparable && wanted.password !== undefined && wanted.password !== found.password)
-    return "has another password";
+    return { text: "has another password", blocksUse: true };
   // An administrator who runs the application is offered without its groups and expiry dates.
   if (wanted.aging === undefined) return undefined;
   const surplus = ours.groups.find((group) => !theirs.groups.includes(group));
-  if (surplus !== undefined) return `is in the group ${surplus}`;
+  if (surplus !== undefined) return { text: `is in the group ${surplus}` };
   const part = (["shell", "home", "group"] as const).find(
     (key) => theirs[key] !== ours[key] && (key !== "group" || canJoin(theirs.group)),
   );
-  if (part !== undefined) return `has the ${part} ${ours[part]} instead of ${theirs[part]}`;
+  if (part !== undefined) return { text: `has the ${part} ${ours[part]} instead of ${theirs[part]}` };
   const from = wanted.isLogin ? 0 : EXPIRY;
   return areEqual(wanted.aging.slice(from), found.aging?.slice(from))
     ? undefined
-    : "has another expiry date";
+    : { text: "has another expiry date" };
 }
 
 function compareAccount(
@@ -86,11 +90,11 @@ function compareAccount(
   if (isManual && given.aging === undefined && given.kind === "uid") return [];
   const canJoin = (group: string): boolean =>
     local.some((one) => one.kind === "gid" && one.name === group && !one.isAdministrator);
-  const essential = found ? loginDifference(account, found, canJoin) : given.user && "is missing";
+  const essential = loginDifference(account, found, canJoin);
   // This node has changed the user while it served, and the other node has missed that.
   const last = Object.hasOwn(agreed, given.name) ? agreed[given.name] : undefined;
   const isNewer =
-    typeof essential === "string" &&
+    essential !== undefined &&
     last !== undefined &&
     (last === loginState(given) || hasRevoked(last, given, found, canJoin));
   const ownScope = isNewer ? "path" : isNeeded ? "application" : "node";
@@ -105,11 +109,10 @@ function compareAccount(
     });
   }
   const state = essential ?? (found && given.aging && loginDifference(account, found, () => true));
-  if (typeof state === "string") {
-    const isEssential =
-      state === essential && (given.isLogin || /^is not in|password$|missing$/u.test(state));
+  if (state !== undefined) {
+    const isEssential = state === essential && (given.isLogin || state.blocksUse === true);
     differences.push({
-      ...baseOf(given, isNewer ? "is newer on this node" : state),
+      ...baseOf(given, isNewer ? "is newer on this node" : state.text),
       ...{ kind: "login", account, isNew: found === undefined },
       reason: isNewer ? "newer" : "differs",
       scope: scope === "application" && !isEssential ? "node" : scope,

@@ -13,6 +13,8 @@ export type CheckResult = {
   readonly detail: string;
   /** With `down`: the application is alive, but loading or overloaded. */
   readonly isBusy?: true;
+  /** With `down`: the machine has shut itself down. */
+  readonly isPoweredOff?: true;
   /** With `down`: the time since the first of the consecutive failed checks began. */
   readonly failingForMs?: number;
   /** With `up`: the auxiliary units and containers that do not run, each as a sentence. */

@@ -334,7 +334,7 @@ export class Checks {
   #limits(): LoopLimits {
     const { config, canSwap } = this.#options;
     const failures = [...this.#results.values()].flatMap(({ result }) =>
-      result.status === "down" ? [result.detail] : [],
+      result.status === "down" ? [result] : [],
     );
     const canHandOver = mayHandOverHelp(config, failures) && canSwap?.() === true;
     const { maxLoop, loopIntervalMs } = config.service;

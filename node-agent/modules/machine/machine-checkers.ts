@@ -1,7 +1,7 @@
 /** The two checkers of a machine. While nothing changes, they read only /sys and /proc. */
 import { statfs } from "node:fs/promises";
 import { insidePortsOf, type MachineSpec } from "#model/machine/machine-spec.ts";
-import { MACHINE_STOPPED, machineStatusText } from "#model/machine/machine-status.ts";
+import { machineStatusText } from "#model/machine/machine-status.ts";
 import { runProgram } from "../../platform/exec-file.ts";
 import { replaceFile } from "../../platform/files/replace-file.ts";
 import { processLink } from "../../platform/proc/links.ts";
@@ -50,7 +50,8 @@ export class MachineCheckers {
     if (state === "") return busy("systemd has not reported the machine's state");
     if (["active", "activating", "deactivating"].includes(state))
       return busy("the machine is rebooting");
-    return down(`${MACHINE_STOPPED}: see journalctl -u ${unit.replace(/\.service$/u, "")}`);
+    const detail = `the machine has stopped: see journalctl -u ${unit.replace(/\.service$/u, "")}`;
+    return { ...down(detail), isPoweredOff: true };
   }
 
   /** Fails if clients are not served. Only the machine's own systemd acts on that. */

@@ -2,6 +2,7 @@
 
 import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
+import { type Health, isRedundant } from "#model/states/module-health.ts";
 import { EXTRA, PART, partUnless } from "#model/testing/length.ts";
 import { dataProcessIds } from "../../lab/agent-process.ts";
 import { BareSite } from "../../lab/bare-site.ts";
@@ -17,23 +18,12 @@ import { OWN_CODE_CACHE } from "../../setup/shared-builds.ts";
 import { farmArchive, mirrorArchive } from "../../site/module-source.ts";
 import { eventually, useSite } from "../../site/use-site.ts";
 
-/**
- * The nodes of a release before the last are upgraded while both are stopped, or through each
- * release in between, which leaves their original data processes running.
- */
-const UPGRADES = [
-  { version: "0.1.0", route: "with both nodes stopped" } as const,
-  { version: "0.2.0", route: "with both nodes stopped" } as const,
-  { version: "0.2.0", route: "through each release" } as const,
-  { version: "0.3.0", route: "with both nodes stopped" } as const,
-  { version: "0.3.0", route: "through each release" } as const,
-  { version: "0.3.0", route: "with a secondary that skips a release" } as const,
-  { version: "0.4.0", route: "with both nodes stopped" } as const,
-  { version: "0.4.0", route: "through each release" } as const,
-  { version: "0.5.0", route: "with both nodes stopped" } as const,
-  { version: "0.5.0", route: "through each release" } as const,
-  { version: LAST_VERSION, route: "node by node" } as const,
-];
+/** The nodes of a release before the last are upgraded while both are stopped. */
+const UPGRADES = VERSIONS.map((version) => ({
+  version,
+  route: version === LAST_VERSION ? "node by node" : "with both nodes stopped",
+}));
+const UNSUPPORTED = "which is no longer supported";
 const ROOT = join(import.meta.dirname, "../../..");
 const FILES = "package.json model node-agent functions command modules";
 const NODES = ["node1", "node2"];
@@ -54,11 +44,14 @@ const FARM = { start_both: "echo start >>/srv/web.log", stop_both: "echo stop >>
 let site: BareSite;
 /** How often the mirror has been stopped and started on purpose. */
 let restarts = 0;
-const previousCli = (args: string, secret = "$MIRRORFARM_SECRET"): Promise<string> =>
-  site.on(
-    "control",
-    `. /srv/mirrorfarm/environment; MIRRORFARM_SECRET=${secret} ${RUN}/node-agent/cli/cli-main.ts ${args}`,
-  );
+const cliIn =
+  (folder: string) =>
+  (args: string, secret = "$MIRRORFARM_SECRET"): Promise<string> =>
+    site.on(
+      "control",
+      `. /srv/mirrorfarm/environment; MIRRORFARM_SECRET=${secret} ${process.execPath} '${folder}/node-agent/cli/cli-main.ts' ${args}`,
+    );
+const previousCli = cliIn("/srv/product");
 
 const unpackRelease = (version: Version, machine: string): Promise<void> =>
   checkOutRelease(version, site.lab.machine(machine).path("/srv/product"), FILES.split(" "));
@@ -149,14 +142,16 @@ async function upgradeStoppedNodes(): Promise<void> {
   restarts += 1;
 }
 
-/** Expects that fresh reports show Protected, commits continue, and no application has restarted by itself. */
-async function expectUndisturbed(): Promise<void> {
+/** Expects that fresh reports show a failover to be possible, commits continue, and no application has restarted by itself. */
+async function expectUndisturbed(expected: Health = "Protected"): Promise<void> {
   const sinceMs = Date.now();
   for (const name of ["shop", "web"]) {
     await site.waitForView(
       name,
-      ({ health, nodes }) =>
-        health === "Protected" && nodes.every(({ receivedAtMs }) => (receivedAtMs ?? 0) > sinceMs),
+      (view) =>
+        view.health === expected &&
+        isRedundant(view) &&
+        view.nodes.every(({ receivedAtMs }) => (receivedAtMs ?? 0) > sinceMs),
     );
   }
   const commits = async () => Number(await site.on("node1", "wc -l </srv/acknowledged"));
@@ -193,12 +188,10 @@ for (const { version, route } of UPGRADES)
         restarts = 0;
         return startRelease(version);
       });
-      const laterVersions = VERSIONS.slice(VERSIONS.indexOf(version) + 1);
-      const lacksBackups = laterVersions.includes("0.3.0");
-      const lacksRepairs = laterVersions.includes("0.4.0");
-      const keepsDataProcesses = route !== "with both nodes stopped";
-      for (const installed of [version, ...(keepsDataProcesses ? laterVersions : [])])
-        beforeAll(() => installDependencies(installed), INSTALL_MS_MAX);
+      const isLast = version === LAST_VERSION;
+      const lacksRepairs = VERSIONS.indexOf(version) < VERSIONS.indexOf("0.4.0");
+      const supportedCli = isLast ? previousCli : cliIn(ROOT);
+      beforeAll(() => installDependencies(version), INSTALL_MS_MAX);
       useSite(ownSite);
 
       test("upgrading the control plane keeps users, keys, history and running modules", async () => {
@@ -211,32 +204,26 @@ for (const { version, route } of UPGRADES)
 
         await stopControlPlane(site.lab);
         startControlPlane(site.lab, "default");
-        await expectUndisturbed();
+        await expectUndisturbed(isLast ? "Protected" : "Unprotected");
 
-        if (laterVersions.includes("0.5.0"))
-          await expect(site.cli(ENABLE_BACKUPS)).rejects.toThrow("needs 0.5.0 or later");
+        if (!isLast) {
+          expect(await site.cli("status")).toContain(UNSUPPORTED);
+          await expect(site.cli(ENABLE_BACKUPS)).rejects.toThrow(UNSUPPORTED);
+        }
         const after = await storedRecords();
         for (const record of before) expect(after).toContainEqual(expect.objectContaining(record));
-        expect(await previousCli("status", key)).toContain("shop");
-        await expect(previousCli("module stop shop", key)).rejects.toThrow(/operator/);
+        expect(await supportedCli("status", key)).toContain("shop");
+        await expect(supportedCli("module stop shop", key)).rejects.toThrow(/operator/);
         const signIn = await site.api.call("POST", "/v1/session", { name: "oncall", password });
         expect(signIn, JSON.stringify(signIn)).toMatchObject({ ok: true });
       });
 
-      if (keepsDataProcesses) {
+      if (isLast) {
         test("upgrading each node restarts no application", async () => {
           const before = dataProcessIds(site.lab.machine("node1"));
-          const skips = route === "with a secondary that skips a release";
-          if (skips) {
-            await upgradeNode("node2");
-            await eventually(() => site.cli("status")).toContain("upgrade node1 to 0.4.0 first");
-            await site.waitForView("shop", ({ nodes }) => nodes[0]?.report?.state === "ALONE");
-          }
-          for (const next of [...laterVersions, undefined]) {
-            for (const node of skips ? ["node1"] : ["node2", "node1"]) {
-              await upgradeNode(node, next);
-              await expectUndisturbed();
-            }
+          for (const node of ["node2", "node1"]) {
+            await upgradeNode(node);
+            await expectUndisturbed();
           }
           expect(dataProcessIds(site.lab.machine("node1"))).toEqual(before);
         });
@@ -261,35 +248,23 @@ for (const { version, route } of UPGRADES)
           "node2",
           "unshare -m sh -ec 'umount -l /srv/shop; echo evil >/srv/shop/damaged'",
         );
-        const repair = "replication repair shop /srv/shop/damaged --from";
-        if (keepsDataProcesses && lacksRepairs)
-          await expect(site.cli(`${repair} node2`)).rejects.toThrow(
-            "still of the previous release",
-          );
-        await site.cli(`${repair} node1`);
+        await site.cli("replication repair shop /srv/shop/damaged --from node1");
         expect(await site.on("node2", "cat /srv/shop/damaged")).toBe("good");
-        expect(await previousCli("status")).toContain("shop");
+        expect(await supportedCli("status")).toContain("shop");
         await expectUndisturbed();
       });
 
-      test("backups work once the secondary's module has restarted", EXTRA, async () => {
+      test("the upgraded cluster takes and restores a backup", EXTRA, async () => {
         await site.cli(ENABLE_BACKUPS);
-        const first = site.cli("backup now shop");
-        const lacksSnapshots = lacksBackups && keepsDataProcesses;
-        await (lacksSnapshots ? expect(first).rejects.toThrow("stop and start the module") : first);
-        await site.cli("module stop shop --node node2");
-        await site.cli("module start shop --node node2");
-        await expectUndisturbed();
         await site.cli("backup now shop");
         await site.cli("backup restore shop --to /srv/restored");
         expect(await site.on("node2", "cat /srv/restored/srv/shop/starts")).toBe(startsOnNode1());
-        expect(await previousCli("status")).toContain("shop");
-        expect(await previousCli("events")).toContain("shop");
+        expect(await supportedCli("status")).toContain("shop");
+        expect(await supportedCli("events")).toContain("shop");
       });
 
       test("the upgraded cluster keeps every commit through a resync and a switchover", async () => {
         const shop = site.module("shop");
-        // If the primary's data process is still the old one, it loads the new resync thread.
         await shop.command({ kind: "stop", node: "node2" });
         await site.on("node1", "echo kept >/srv/shop/file");
         await shop.command({ kind: "start", node: "node2" });
@@ -335,3 +310,37 @@ for (const upgraded of NODES)
       });
     },
   );
+
+describe.skipIf(!hasReleases)(
+  "a pair of 0.5.0 under this control plane (optional: Git history)",
+  PART,
+  () => {
+    const ownSite: BareSite = new BareSite(() => {
+      site = ownSite;
+      return startRelease("0.5.0");
+    });
+    for (const version of ["0.5.0", "0.6.0"] as const)
+      beforeAll(() => installDependencies(version), INSTALL_MS_MAX);
+    useSite(ownSite);
+
+    test("fails over with the witness's vote, and is Protected once both nodes run 0.6.0", async () => {
+      await startModules();
+      await stopControlPlane(site.lab);
+      startControlPlane(site.lab, "default");
+      const isInSync = (): Promise<unknown> => site.waitForView("shop", (view) => isRedundant(view));
+      await isInSync();
+
+      await site.lab.network.isolate("node1");
+      await eventually(() => site.on("node2", "cat /srv/shop/starts")).toContain("node2");
+      await site.lab.network.heal();
+      await site.waitForView("shop", (view) => view.witness?.primary === "node2" && isRedundant(view));
+
+      for (const node of NODES) {
+        await upgradeNode(node, "0.6.0");
+        await isInSync();
+      }
+      await site.waitForHealth("shop", "Protected");
+      await site.cli(ENABLE_BACKUPS);
+    });
+  },
+);

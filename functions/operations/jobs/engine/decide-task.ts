@@ -142,8 +142,8 @@ export function beginNextStep(task: JobTask, nowMs: number): JobTask {
   }
   if (failedStep === undefined) {
     const steps = task.steps.filter(({ isUndo }) => !isUndo);
-    const text = steps.findLast(({ state }) => state === "done")?.text ?? task.text;
-    return { ...task, state: "done", text, steps };
+    const { text, isWarning } = steps.findLast(({ state }) => state === "done") ?? task;
+    return { ...task, state: "done", text, ...(isWarning && { isWarning }), steps };
   }
   const undoSteps = task.steps.filter(({ isUndo, stage }) => isUndo && stage === failedStep.stage);
   // The rollback of a restore begins with a stop, which is not its result.

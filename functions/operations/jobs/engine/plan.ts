@@ -4,7 +4,11 @@ import { err, type Result } from "#model/shared/result.ts";
 
 export type Planned<T> = Result<T, ApiFailure>;
 /** Without steps, there is nothing to do and `text` says why. */
-export type ModulePlan = { readonly steps: readonly JobStep[]; readonly text?: string };
+export type ModulePlan = {
+  readonly steps: readonly JobStep[];
+  readonly text?: string;
+  readonly isWarning?: boolean | undefined;
+};
 
 export const step = (kind: StepKind, node?: string): JobStep => ({
   kind,
@@ -28,6 +32,7 @@ export const taskOf = (
   wave,
   state: plan.steps.length === 0 ? "done" : "waiting",
   text: plan.text ?? "",
+  ...(plan.isWarning && { isWarning: true }),
   steps: [...plan.steps],
 });
 

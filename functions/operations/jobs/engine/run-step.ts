@@ -101,7 +101,8 @@ export async function performAction(
     ...(action.request.kind === "start" && { keepsVersion: true }),
     reason: `${action.request.reason ?? jobTitle(job)} (${job.id})`,
   };
-  const issued = await issueCommand(deps, { cluster, module }, runId, job.actor, request);
+  const name = { id: job.id, title: jobTitle(job) };
+  const issued = await issueCommand(deps, { cluster, module }, runId, job.actor, request, name);
   return issued.ok ? null : afterRejectedAction("failed", issued.error);
 }
 

@@ -2,7 +2,6 @@ import type { NodeCommand } from "#model/contract/agent/commands.ts";
 import { MAINTENANCE_MS_DEFAULT } from "#model/quorum/maintenance.ts";
 import { untilText } from "#model/quorum/node/maintenance.ts";
 import type { UnixMs } from "#model/shared/ids.ts";
-import { jobOfReason } from "#model/states/safe-advice.ts";
 import { done, failed, type Outcome, refused, unknown } from "../../../platform/reports/outcome.ts";
 import type { AsideStore } from "../../../storage/aside/aside-store.ts";
 import { runCheckerCommand } from "../../lifecycle/checker-commands.ts";
@@ -185,11 +184,11 @@ function outcomeDuringShutdown({ kind }: NodeCommand, { module }: CommandTarget)
 async function stop(
   mirror: CommandTarget,
   limitMs: number,
-  { reason, applies, withPeer = false }: NodeCommand,
+  { job, applies, withPeer = false }: NodeCommand,
 ): Promise<Outcome> {
   const { module } = mirror;
   module.control.command({ kind: "stop", withPeer });
-  module.stoppingJob = jobOfReason(reason);
+  module.stoppingJob = job ?? null;
   module.isStoppedForChange = applies !== undefined || module.stoppingJob !== null;
   module.service.acceptCommand();
   module.service.application.acknowledge();

@@ -1,6 +1,8 @@
 import type { LocalMirror } from "#model/announcements/decide-announced.ts";
+import type { JobName } from "#model/contract/agent/commands.ts";
 import { hasCode } from "#model/problems/problem.ts";
 import type { DurableState } from "#model/quorum/durable-state.ts";
+import type { Explanation } from "#model/quorum/explanation.ts";
 import type { MachineNotice, PeerState } from "#model/quorum/peer-state.ts";
 import type { SurvivingPlane } from "#model/quorum/surviving-plane.ts";
 import type { QuorumTimers } from "#model/quorum/timers.ts";
@@ -8,7 +10,7 @@ import type { NodeConfig, NodeEffect, NodeEvent } from "#model/quorum/types.ts";
 import { assertNever } from "#model/shared/assert.ts";
 import { areEqual } from "#model/shared/equal.ts";
 import { isServing } from "#model/states/lifecycle.ts";
-import { areHeartbeatsBlocked, type JobName, safeReason } from "#model/states/safe-advice.ts";
+import { areHeartbeatsBlocked, safeExplanation } from "#model/states/safe-advice.ts";
 import type { HeartbeatView } from "../../../cluster/peer/heartbeats.ts";
 import type { EmitEvent } from "../../../platform/reports/module-event.ts";
 import { ProblemList } from "../../../platform/reports/problem-list.ts";
@@ -66,7 +68,7 @@ export class MirrorModule {
   isStoppedForChange = false;
   #isPeerCopyInDoubt = false;
   #hasDiverged = false;
-  #reason = "begins";
+  #explanation: Explanation = { reason: "begins" };
   #peerStop: QuorumLoop["peerStop"] = null;
   #isClosed = false;
   #notice: MachineNotice | null = null;
@@ -184,8 +186,12 @@ export class MirrorModule {
     await saved;
   }
 
+  get explanation(): Explanation {
+    return safeExplanation(this.#explanation, () => this.#options.links?.() ?? []);
+  }
+
   get why(): string {
-    return safeReason(this.#reason, () => this.#options.links?.() ?? []);
+    return this.explanation.reason;
   }
 
   get durable(): DurableState {
@@ -340,13 +346,17 @@ export class MirrorModule {
     if (this.durable.isStartWanted) this.isStoppedForChange = false;
     this.#reportDivergence();
     const peerStop = this.durable.isStartWanted ? null : this.#loop.peerStop;
-    if (reason !== this.#reason || peerStop !== this.#peerStop) {
-      this.#reason = reason;
+    if (reason !== this.#explanation.reason || peerStop !== this.#peerStop) {
+      this.#setReason(reason);
       this.#peerStop = peerStop;
       this.#options.onChanged();
     }
     this.control.sourceOnly.poll();
     this.copy.poll();
+  }
+
+  #setReason(reason: string): void {
+    this.#explanation = { reason, advice: this.#loop.advice };
   }
 
   #reportDivergence(): void {
@@ -404,7 +414,7 @@ export class MirrorModule {
         runDataEffect(effect, this.data, this.#gate);
         return;
       case "setTarget":
-        this.#reason = effect.reason;
+        this.#setReason(effect.reason);
         this.#driver.setTarget(effect.state, effect.isReady, effect.reason);
         return;
       case "report":

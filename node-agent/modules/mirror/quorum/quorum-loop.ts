@@ -1,8 +1,10 @@
 import type { Stranded } from "#model/contract/agent/report.ts";
 import type { Divergence, LoneCopy } from "#model/quorum/divergence.ts";
 import { type DurableState, freshDurableState } from "#model/quorum/durable-state.ts";
+import type { Explanation } from "#model/quorum/explanation.ts";
 import { awaitsCopyChoice } from "#model/quorum/node/copy.ts";
 import { divergenceOf } from "#model/quorum/node/diverged-copy.ts";
+import { adviceOf } from "#model/quorum/node/explain.ts";
 import { livePeer } from "#model/quorum/node/facts.ts";
 import { loneCopyOf } from "#model/quorum/node/lone-copy.ts";
 import { type WaitCause, waitCause } from "#model/quorum/node/promotion-intent.ts";
@@ -126,6 +128,10 @@ export class QuorumLoop {
 
   get waitCause(): WaitCause | undefined {
     return "durable" in this.#state ? waitCause(this.#state, this.#options.nowBootMs()) : undefined;
+  }
+
+  get advice(): Explanation["advice"] {
+    return "durable" in this.#state ? adviceOf(this.#state, this.#options.nowBootMs()) : undefined;
   }
 
   get awaitsCopyChoice(): boolean {

@@ -7,6 +7,7 @@ import type { PreflightFinding } from "#model/contract/diagnostics/preflight.ts"
 import type { AsideFacts } from "#model/contract/status/aside.ts";
 import type { ComparisonFacts } from "#model/contract/status/comparison.ts";
 import { hasCode } from "#model/problems/problem.ts";
+import type { Explanation } from "#model/quorum/explanation.ts";
 import type { UnixMs } from "#model/shared/ids.ts";
 import { utcText } from "#model/shared/utc-text.ts";
 import { statusOf } from "#model/states/node-state.ts";
@@ -58,14 +59,17 @@ export function moduleReport(inputs: ReportInputs): ModuleReport {
   });
   const { leaseRemainingMs, leaseVoters, heldUntilMs } = inputs;
   const job = view.state === "STOP" ? module.stoppingJob : null;
-  const why = job === null ? module.why : `stopped by a job: ${job.title} (${job.id})`;
+  const jobText = job && `stopped by a job: ${job.title} (${job.id})`;
+  const cause = heldUntilMs === null ? jobText : heldText(heldUntilMs);
+  const { reason, advice }: Explanation = cause === null ? module.explanation : { reason: cause };
   return {
     moduleId: inputs.moduleId,
     mode: "mirror",
     state: view.state,
     scriptsEnded: !module.isFenced && !view.runsScripts && view.state === view.target,
     readiness: module.isFenced ? "NotReady" : module.service.application.readiness(readiness),
-    why: sentence(heldUntilMs === null ? why : heldText(heldUntilMs)),
+    why: sentence(reason),
+    ...(advice === undefined ? {} : { choosesCopy: true }),
     ...(job === null ? {} : { stoppedByJob: job.id }),
     sinceMs: inputs.sinceMs,
     quorum: {

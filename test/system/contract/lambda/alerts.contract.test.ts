@@ -91,12 +91,12 @@ test("the sweep sends the heartbeat", async () => {
 });
 
 test("api lists an outage that the table has stored", async () => {
-  await mirror.report();
-  await mirror.report({ readiness: "NotReady" });
+  await mirror.report({}, {}, "serviceUp");
+  await mirror.report({ readiness: "NotReady" }, {}, "serviceDown");
   await expect
     .poll(async () => JSON.parse(await callApi("GET", AVAILABILITY)).outages[0], WAIT)
-    .toMatchObject({ isOngoing: true, cause: "the application was not ready on node1" });
-  await mirror.report();
+    .toMatchObject({ isOngoing: true, cause: "serviceDown" });
+  await mirror.report({}, {}, "serviceUp");
 });
 
 test("the bundled mail library delivers", async () => {

@@ -13,7 +13,10 @@ import { readView } from "../../engine/job-deps.ts";
 import { startRefusal } from "./failed-restore.ts";
 import { startRestore } from "./start-restore.ts";
 
-const CHOOSE = "first start: name the good copy with `module start MODULE --data-from NODE`";
+const CHOOSE = {
+  why: "first start: name the good copy with `module start MODULE --data-from NODE`",
+  choosesCopy: true,
+};
 const UNSAFE = /module start|start the module|data-from|force-primary/;
 const REBUILD = { backupId: "0123abcd", from: { url: "/mnt/my backups", key: "secret-key" } };
 const REPEAT =
@@ -64,7 +67,7 @@ test.each(["STOP", "WAIT"] as const)(
   "after a failed rebuild in the state %s, only its repetition is advised, and a start is refused",
   async (state) => {
     const { agents, site, restore, advice, refusal } = await setUp("new");
-    if (state === "WAIT") site.overrideReport = () => ({ state, why: CHOOSE });
+    if (state === "WAIT") site.overrideReport = () => ({ state, ...CHOOSE });
     site.orderResults["fetch node1"] = "failed";
     await agents.until(await restore());
     agents.pass(86_400_000);
@@ -90,7 +93,7 @@ test("a failed rebuild of a module whose name was uninstalled before refuses a s
 
 test("a running rebuild is named in place of the choice of a copy, and refuses every start", async () => {
   const { agents, site, restore, advice, refusal } = await setUp("new");
-  site.overrideReport = () => ({ state: "WAIT", why: CHOOSE });
+  site.overrideReport = () => ({ state: "WAIT", ...CHOOSE });
   site.orderResults["fetch node1"] = "running";
   await agents.until(await restore(), () => site.commands.includes("fetch node1"));
   for (const text of await advice()) {

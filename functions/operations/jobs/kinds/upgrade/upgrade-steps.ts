@@ -27,7 +27,6 @@ import { planChanges, planPackages } from "./plan-upgrade.ts";
 import { EDITED, nodesWith, type Survey, surveyCluster } from "./survey-cluster.ts";
 import { TEMPLATE_STEPS } from "./template-steps.ts";
 
-export const STILL_PENDING = "Still pending:";
 const ADVICE = new Map([
   ["processes", "upgrade again, which switches over once more"],
   ["edited", EDITED],
@@ -61,7 +60,7 @@ export function resultOf(
     const obstacle = ADVICE.get(kind) ?? (kind === "template" ? obstacles.get(subject) : undefined);
     return obstacle === undefined ? `${text}.` : `${text}: ${obstacle}.`;
   });
-  return { ...done(`${STILL_PENDING} ${texts.join(" ")}`), isWarning: true };
+  return { ...done(`Still pending: ${texts.join(" ")}`), isWarning: true };
 }
 
 /** A step that decides from a new survey. */

@@ -22,7 +22,6 @@ import { nodesWith, surveyCluster } from "./survey-cluster.ts";
 import {
   packageSteps,
   resultOf,
-  STILL_PENDING,
   UPGRADE_STEPS,
   upgradeObstacle,
 } from "./upgrade-steps.ts";
@@ -40,7 +39,7 @@ export const UPGRADE: JobKind = {
     ...PATCH.labels,
     ...LABELS,
     result(job, cause) {
-      const { length } = job.tasks.filter(({ text }) => text.startsWith(STILL_PENDING));
+      const { length } = job.tasks.filter(({ isWarning }) => isWarning);
       const note = length === 0 ? [] : [`Changes remain pending in ${length} of them.`];
       return [LABELS.result(job, null), ...note, cause ?? []].flat().join(" ");
     },
@@ -73,10 +72,10 @@ export async function upgradePlan(deps: PatchDeps, request: UpgradeRequest): Pro
   return ok({ tasks, patch: patchSettings(deps, "never"), upgrade: { rehearses } });
 }
 
-const unchanged = (...result: Parameters<typeof resultOf>): ModulePlan => ({
-  steps: [],
-  text: resultOf(...result).text.slice(0, 400),
-});
+function unchanged(...found: Parameters<typeof resultOf>): ModulePlan {
+  const { text, isWarning } = resultOf(...found);
+  return { steps: [], text: text.slice(0, 400), isWarning };
+}
 
 /** Reads no archive. Null if there is no such cluster. */
 async function readPending(

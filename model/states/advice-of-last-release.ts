@@ -1,0 +1,18 @@
+/** An agent of 0.6.0 does not report `choosesCopy`. Its texts no longer change, so they imply it. */
+import { marksAdvice } from "../contract/agent/capabilities.ts";
+import type { NodeReport } from "../contract/agent/report.ts";
+
+const fieldOf = (advice = "") =>
+  /force-primary|name the good copy/.test(advice) ? { choosesCopy: true } : {};
+
+export function withMarkedAdvice<Report extends Pick<NodeReport, "agentVersion" | "modules">>(
+  report: Report,
+): Report {
+  if (marksAdvice(report.agentVersion)) return report;
+  const modules = report.modules.map((module) => ({
+    ...module,
+    ...fieldOf(module.why),
+    problems: module.problems?.map((problem) => ({ ...problem, ...fieldOf(problem.remedy) })),
+  }));
+  return { ...report, modules };
+}
