@@ -10,6 +10,7 @@ import { drillReport } from "#model/jobs/drill-report.ts";
 import { textOf } from "#model/module-file/module-parameters.ts";
 import { readModuleArchive } from "#model/module-file/read-module-archive.ts";
 import type { Result } from "#model/shared/result.ts";
+import { pendingCommands } from "../../state/commands/operations.ts";
 import { StoreError } from "../../state/ports.ts";
 import { EVERYWHERE } from "../../state/records.ts";
 import { storePiece } from "../../state/uploads/archive-pieces.ts";
@@ -38,6 +39,16 @@ async function setUpSite() {
     );
   return { agents, site, drill };
 }
+
+test("a command names the job that has sent it", async () => {
+  const { agents, site, drill } = await setUpSite();
+  site.isUnreachable = true;
+  const { id } = started(await drill());
+  await agents.tick();
+  expect(await pendingCommands(agents.cp, "prod", "node1")).toMatchObject([
+    { kind: "switchover", job: { id, title: "Failover test of shop" } },
+  ]);
+});
 
 describe("drill", () => {
   test("with the driver none, is refused only if health checks reach some node and miss another", async () => {

@@ -1,6 +1,7 @@
 import { assert, expect, onTestFinished, test } from "vitest";
 import { observe } from "#model/alerts/conditions.ts";
 import { type Condition, decideAlerts } from "#model/alerts/decide-alerts.ts";
+import { AGENT_CAPABILITIES } from "#model/contract/agent/capabilities.ts";
 import type { NodeReport } from "#model/contract/agent/report.ts";
 import { Preflight } from "#model/contract/diagnostics/preflight.ts";
 import { DEFAULT_TIMINGS } from "#model/contract/status/alerts.ts";
@@ -50,6 +51,10 @@ test.each([
   expect(module.health).toBe("Protected");
 });
 
+const agentOf = (agentVersion: string) => ({
+  agentVersion,
+  capabilities: agentVersion === "0.6.0" ? [] : [...AGENT_CAPABILITIES],
+});
 const FORCE = "waiting for node1; if that node is permanently lost, force-primary promotes this copy";
 const DATA_FROM = "if it is lost, name the good copy with `module start MODULE --data-from NODE`";
 
@@ -66,7 +71,7 @@ test.each([
     roundTripMs: null,
     lastHeardMs: null,
   };
-  const seen = await statusAfter([report("ALONE"), { ...report("WAIT", fields), agentVersion, links: [link] }]);
+  const seen = await statusAfter([report("ALONE"), { ...report("WAIT", fields), ...agentOf(agentVersion), links: [link] }]);
   expect(seen.module.why).toMatch(/no heartbeats from node1.*UDP 7402/);
   expect(JSON.stringify(seen)).not.toMatch(/force-primary|data-from|module start/);
 });
@@ -80,7 +85,7 @@ test.each([
   async (key, agentVersion) => {
     const problem = newProblem(key, "wrong disk", { moduleId: "shop", nodeId: "node2" });
     const problems = [agentVersion === "0.6.0" ? { ...problem, choosesCopy: undefined } : problem];
-    const own = { ...report("WAIT", { problems }), agentVersion };
+    const own = { ...report("WAIT", { problems }), ...agentOf(agentVersion) };
     const advice = async (peer: "ALONE" | "WAIT"): Promise<string> =>
       JSON.stringify((await statusAfter([report(peer), own])).doctor);
     expect(await advice("ALONE")).not.toContain("force-primary");

@@ -25,11 +25,10 @@ export const tooOldText = (node: string, release = "before 0.6.0"): string =>
 /** An earlier agent reads by-module settings with `public` as if they listed no module. */
 export const understandsPublicSettings = (release: string): boolean => isAtLeast(release, 7);
 
-/** An earlier agent does not report `choosesCopy`. */
-export const marksAdvice = (release: string): boolean => isAtLeast(release, 7);
-
 export type AgentCapability =
-  /** `AGENT_CAPABILITIES` and `restoreChecks` are announced only for a control plane of 0.6.0. */
+  /** Reports `choosesCopy`. */
+  | "markedAdvice"
+  /** Announced only for a control plane of 0.6.0, which checks them. */
   | ("repair" | "resume" | "restoreChecks")
   | "patch"
   /** Patches a machine, also in a rehearsal. */
@@ -44,7 +43,7 @@ export type AgentCapability =
   | "playground";
 
 /** Every agent has these. The others come with its tasks. */
-export const AGENT_CAPABILITIES: readonly AgentCapability[] = ["repair", "resume"];
+export const AGENT_CAPABILITIES: readonly AgentCapability[] = ["markedAdvice", "repair", "resume"];
 
 export const agentSupports = (
   report: Pick<NodeReport, "capabilities">,

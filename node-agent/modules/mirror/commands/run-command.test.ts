@@ -54,6 +54,14 @@ test("a command is refused for an absent module, and fails for one that could no
   expect(await runCommand(request, failed)).toMatchObject({ outcome: "failed" });
 });
 
+test("a stop belongs to the job that its command names, whatever its reason says", async () => {
+  const job = { id: "patch_1", title: "Patch of prod" };
+  await run("stop", { reason: `${job.title} (${job.id})` });
+  expect(rig.module).toMatchObject({ stoppingJob: null, isStoppedForChange: false });
+  await run("stop", { job });
+  expect(rig.module).toMatchObject({ stoppingJob: job, isStoppedForChange: true });
+});
+
 test("start with dataFrom succeeds, and stop returns only after the unmount", async () => {
   expect(await run("start", { dataFrom: "node1" })).toMatchObject({ outcome: "done" });
   await rig.waitFor(() => rig.module.service.state === "ALONE");
