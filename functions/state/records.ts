@@ -106,7 +106,14 @@ export const IncumbentRecord = z.object({
   generation: z.int().check(z.nonnegative()),
   run: z.nullable(AgentRunSchema),
   /** The last refused attempt by a second machine with the same identity, shown in the status. */
-  second: z.optional(z.object({ text: Sentence, instanceId: Id, atMs: UnixMs, awaitsOperator: z.optional(z.boolean()) })),
+  second: z.optional(
+    z.object({
+      text: Sentence,
+      instanceId: Id,
+      atMs: UnixMs,
+      awaitsOperator: z.optional(z.boolean()),
+    }),
+  ),
   /** Present if that attempt was a takeover request. */
   waiting: z.optional(z.object({ machine: Id, sinceMs: UnixMs, isClean: z.boolean() })),
   /** The machine that an operator has accepted. */

@@ -65,7 +65,9 @@ export class TestMirror {
         modules,
         usage: this.usage.get(nodeId),
         events:
-          isPrimary && event ? [{ ...draft, id: `${event}.${sentAtMs}`, kind: event, text: event }] : [],
+          isPrimary && event
+            ? [{ ...draft, id: `${event}.${sentAtMs}`, kind: event, text: event }]
+            : [],
       });
     }
   }

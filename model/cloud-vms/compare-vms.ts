@@ -136,10 +136,14 @@ function identityFinding({ subject, remedy }: Check, pair: Pair<VmIdentity>): Pr
     const check = `compare their role assignments, or ${remedy}`;
     return { subject, outcome: "unknown", text, remedy: check };
   }
-  const scopes = groupsFinding({ subject, remedy }, [
-    { ...pair[0], value: one.scopes ?? [] },
-    { ...pair[1], value: other.scopes ?? [] },
-  ], "the scopes");
+  const scopes = groupsFinding(
+    { subject, remedy },
+    [
+      { ...pair[0], value: one.scopes ?? [] },
+      { ...pair[1], value: other.scopes ?? [] },
+    ],
+    "the scopes",
+  );
   if (scopes.outcome === "red") return scopes;
   return { subject, outcome: "green", text: `both nodes have ${identityText(one)}` };
 }

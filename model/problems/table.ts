@@ -157,12 +157,16 @@ export const PROBLEMS = {
   directoryMissing: service(
     "mount the disk or a replacement; {nodeId} then continues automatically",
   ),
-  "directoryMissing: other files": choosingCopy(service(
-    "mount the right disk. After a deliberate move, serve these files with `mirrorfarm module force-primary {moduleId} --to {nodeId}` or overwrite them with `mirrorfarm replication resync {moduleId} --node {nodeId} --full`",
-  )),
-  directoryReplaced: choosingCopy(service(
-    "a running primary repairs this copy automatically. Otherwise mount the original disk, or choose the copy to serve with `mirrorfarm module force-primary {moduleId} --to NODE`",
-  )),
+  "directoryMissing: other files": choosingCopy(
+    service(
+      "mount the right disk. After a deliberate move, serve these files with `mirrorfarm module force-primary {moduleId} --to {nodeId}` or overwrite them with `mirrorfarm replication resync {moduleId} --node {nodeId} --full`",
+    ),
+  ),
+  directoryReplaced: choosingCopy(
+    service(
+      "a running primary repairs this copy automatically. Otherwise mount the original disk, or choose the copy to serve with `mirrorfarm module force-primary {moduleId} --to NODE`",
+    ),
+  ),
   "directoryMissing: the peer serves": service(
     "mount the right disk, or overwrite these files from the primary with `mirrorfarm replication resync {moduleId} --node {nodeId} --full`",
   ),
@@ -172,9 +176,11 @@ export const PROBLEMS = {
   directoryAdded: failover(
     "copy the files to keep to {primaryId}, the last primary, then run `mirrorfarm module start {moduleId} --data-from {primaryId}`",
   ),
-  "directoryAdded: all are new": choosingCopy(failover(
-    "name the good copy with `mirrorfarm module start {moduleId} --data-from {nodeId}` or `mirrorfarm module start {moduleId} --data-from {peerId}`; files that differ on the other node are set aside",
-  )),
+  "directoryAdded: all are new": choosingCopy(
+    failover(
+      "name the good copy with `mirrorfarm module start {moduleId} --data-from {nodeId}` or `mirrorfarm module start {moduleId} --data-from {peerId}`; files that differ on the other node are set aside",
+    ),
+  ),
   restoreUnfinished: service(
     "repeat the restore with the same options and --node {nodeId}, or bring back the earlier files with `mirrorfarm backup restore {moduleId} --node {nodeId} --undo`",
   ),
@@ -214,13 +220,17 @@ export const PROBLEMS = {
     "check both disks and the network, and whether the application writes faster than the secondary can follow",
     ...RESYNC,
   ),
-  diverged: choosingCopy(failover(
-    "keep the history of {peerId} with `mirrorfarm replication resync {moduleId} --full --node {nodeId}`, or that of {nodeId} with `mirrorfarm module force-primary {moduleId} --to {nodeId}`; the other history's differing files are set aside",
-    "blocksResync",
-  )),
-  "diverged: no primary": choosingCopy(failover(
-    "start or reconnect {peerId} to compare both histories. If that node does not serve, keep its history with `mirrorfarm module force-primary {moduleId} --to {peerId}`, or that of {nodeId} with `mirrorfarm module force-primary {moduleId} --to {nodeId}`",
-  )),
+  diverged: choosingCopy(
+    failover(
+      "keep the history of {peerId} with `mirrorfarm replication resync {moduleId} --full --node {nodeId}`, or that of {nodeId} with `mirrorfarm module force-primary {moduleId} --to {nodeId}`; the other history's differing files are set aside",
+      "blocksResync",
+    ),
+  ),
+  "diverged: no primary": choosingCopy(
+    failover(
+      "start or reconnect {peerId} to compare both histories. If that node does not serve, keep its history with `mirrorfarm module force-primary {moduleId} --to {peerId}`, or that of {nodeId} with `mirrorfarm module force-primary {moduleId} --to {nodeId}`",
+    ),
+  ),
   asideFull: failover(
     "free some space, or list the sets with `mirrorfarm replication aside ls {moduleId} --node {nodeId}` and delete one that you do not need with `mirrorfarm replication aside purge {moduleId} --node {nodeId} --set SET`; the resync is retried every minute. To overwrite this node's files without a copy, run `mirrorfarm module start {moduleId} --discard {nodeId}`",
   ),

@@ -23,7 +23,6 @@ export function copyDoubt(
   const facts = nodes.flatMap(({ report }) => report?.replication?.comparison ?? []);
   const primary = nodes.find(({ nodeId, report }) => report?.quorum?.primary === nodeId);
   const isUnverified =
-    primary?.report?.replication?.comparison?.isUnverified ??
-    facts.some((one) => one.isUnverified);
+    primary?.report?.replication?.comparison?.isUnverified ?? facts.some((one) => one.isUnverified);
   return isUnverified ? "unverified" : null;
 }

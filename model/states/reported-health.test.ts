@@ -316,7 +316,9 @@ test("a node advises a force only if its peer does not answer, and after a check
     reason: `${reason}; before a force, check the service from a client`,
     advice: "force",
   });
-  expect(safeExplanation({ reason, advice: "force" }, () => [{ ...link, isBlocked: true }])).toEqual({
+  expect(
+    safeExplanation({ reason, advice: "force" }, () => [{ ...link, isBlocked: true }]),
+  ).toEqual({
     reason: expect.stringMatching(/^no heartbeats.*\(UDP 7402 by default\)$/),
   });
   expect(safeExplanation({ reason }, () => [link])).toEqual({ reason });

@@ -55,26 +55,33 @@ const agentOf = (agentVersion: string) => ({
   agentVersion,
   capabilities: agentVersion === "0.6.0" ? [] : [...AGENT_CAPABILITIES],
 });
-const FORCE = "waiting for node1; if that node is permanently lost, force-primary promotes this copy";
+const FORCE =
+  "waiting for node1; if that node is permanently lost, force-primary promotes this copy";
 const DATA_FROM = "if it is lost, name the good copy with `module start MODULE --data-from NODE`";
 
 test.each([
   ["0.7.0", { why: "start with --data-from", choosesCopy: true }],
   ["0.6.0", { why: FORCE }],
   ["0.6.0", { why: DATA_FROM }],
-])("if both nodes report, missing heartbeats replace the reason of %s: %j", async (agentVersion, fields) => {
-  const link = {
-    peer: "node1",
-    network: "default",
-    up: false,
-    lossRatio: 1,
-    roundTripMs: null,
-    lastHeardMs: null,
-  };
-  const seen = await statusAfter([report("ALONE"), { ...report("WAIT", fields), ...agentOf(agentVersion), links: [link] }]);
-  expect(seen.module.why).toMatch(/no heartbeats from node1.*UDP 7402/);
-  expect(JSON.stringify(seen)).not.toMatch(/force-primary|data-from|module start/);
-});
+])(
+  "if both nodes report, missing heartbeats replace the reason of %s: %j",
+  async (agentVersion, fields) => {
+    const link = {
+      peer: "node1",
+      network: "default",
+      up: false,
+      lossRatio: 1,
+      roundTripMs: null,
+      lastHeardMs: null,
+    };
+    const seen = await statusAfter([
+      report("ALONE"),
+      { ...report("WAIT", fields), ...agentOf(agentVersion), links: [link] },
+    ]);
+    expect(seen.module.why).toMatch(/no heartbeats from node1.*UDP 7402/);
+    expect(JSON.stringify(seen)).not.toMatch(/force-primary|data-from|module start/);
+  },
+);
 
 test.each([
   ["directoryReplaced", "0.7.0"],

@@ -10,8 +10,12 @@ import { runningOperations } from "../../state/commands/operation-activity.ts";
 import { capacityProblem, dropSteps, type Plan } from "../../state/commands/operations.ts";
 import type { ControlPlane } from "../../state/control-plane.ts";
 import type { ClusterRecord } from "../../state/records.ts";
-import { archiveOn, areNodesAhead, moduleReportOf } from "../../state/versions/node-versions.ts";
-import { readReports } from "../../state/versions/node-versions.ts";
+import {
+  archiveOn,
+  areNodesAhead,
+  moduleReportOf,
+  readReports,
+} from "../../state/versions/node-versions.ts";
 import { historyOf, newestOf, withActive } from "../../state/versions/version-history.ts";
 import { witnessRows } from "../../witness/arbiter/outbox.ts";
 import { isUnreachable } from "../commands/unreachable.ts";

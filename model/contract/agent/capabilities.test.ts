@@ -1,8 +1,5 @@
 import { expect, test } from "vitest";
-import {
-  agentSupports,
-  isSupportedRelease,
-} from "./capabilities.ts";
+import { agentSupports, isSupportedRelease } from "./capabilities.ts";
 import { NodeReport } from "./report.ts";
 
 test("only releases before 0.6.0 are unsupported", () => {

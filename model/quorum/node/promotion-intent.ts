@@ -42,7 +42,11 @@ export type PromotionIntent =
 export type WaitCause = "blocked" | "firstCopy" | "addedCopy";
 
 const wait = (reason: string): PromotionIntent => ({ kind: "wait", reason });
-const waitOrForce = (reason: string): PromotionIntent => ({ kind: "wait", reason, advice: "force" });
+const waitOrForce = (reason: string): PromotionIntent => ({
+  kind: "wait",
+  reason,
+  advice: "force",
+});
 
 export const promotionIntent = (s: NodeState, nowMs: BootMs): PromotionIntent =>
   restrictInMaintenance(s, unrestrictedIntent(s, nowMs));
@@ -105,7 +109,9 @@ function hasPeerReturned(s: NodeState, nowMs: BootMs): boolean {
 function asOutdated(s: NodeState, nowMs: BootMs): PromotionIntent {
   const peer = lastPrimary(s);
   if (isInherited(s.durable)) {
-    return wait(`this machine has the last primary's data disk: it serves unless ${peer} takes over`);
+    return wait(
+      `this machine has the last primary's data disk: it serves unless ${peer} takes over`,
+    );
   }
   // A replaced node is behind its watermark too, but has never held a copy.
   if (isRestored(s) && s.durable.copyHistoryId !== null) {
@@ -137,7 +143,9 @@ function firstStart(s: NodeState, nowMs: BootMs): PromotionIntent {
     return wait("this module has had a primary: reading the quorum record from the control plane");
   }
   if (s.durable.outdated) {
-    return waitOrForce("the quorum state of this node was lost: waiting for its peer, or force-primary");
+    return waitOrForce(
+      "the quorum state of this node was lost: waiting for its peer, or force-primary",
+    );
   }
   if (s.dataFrom === self) return first("person", "an operator named this node as the good copy");
   if (s.dataFrom !== null) return wait(`waiting for ${s.dataFrom}, named as the good copy`);
@@ -249,7 +257,9 @@ function asSecondary(s: NodeState, nowMs: BootMs): PromotionIntent {
     return { kind: "lead", purpose, reason: `switchover from ${release.from}` };
   }
   if (!s.config.hasFailover) {
-    return waitOrForce(`failover is off: waiting for ${last}; use force-primary to promote this node`);
+    return waitOrForce(
+      `failover is off: waiting for ${last}; use force-primary to promote this node`,
+    );
   }
   const peer = livePeer(s, last, nowMs);
   if (peer !== null) return withLiveLastPrimary(s, peer, nowMs);
@@ -296,7 +306,9 @@ function isRecordedSinceWaiting(s: NodeState): boolean {
 
 function promote(s: NodeState, nowMs: BootMs, reason: string): PromotionIntent {
   if (awaitsSplitbrain(s, nowMs)) {
-    return waitOrForce(`${reason}; waiting for a <splitbrain> host to answer, or for force-primary`);
+    return waitOrForce(
+      `${reason}; waiting for a <splitbrain> host to answer, or for force-primary`,
+    );
   }
   const purpose = { kind: "promote", release: null, isLastResort: s.durable.isUnclean } as const;
   return { kind: "lead", purpose, reason };

@@ -68,7 +68,8 @@ function loginDifference(
   const part = (["shell", "home", "group"] as const).find(
     (key) => theirs[key] !== ours[key] && (key !== "group" || canJoin(theirs.group)),
   );
-  if (part !== undefined) return { text: `has the ${part} ${ours[part]} instead of ${theirs[part]}` };
+  if (part !== undefined)
+    return { text: `has the ${part} ${ours[part]} instead of ${theirs[part]}` };
   const from = wanted.isLogin ? 0 : EXPIRY;
   return areEqual(wanted.aging.slice(from), found.aging?.slice(from))
     ? undefined

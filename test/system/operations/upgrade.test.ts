@@ -327,13 +327,17 @@ describe.skipIf(!hasReleases)(
       await startModules();
       await stopControlPlane(site.lab);
       startControlPlane(site.lab, "default");
-      const isInSync = (): Promise<unknown> => site.waitForView("shop", (view) => isRedundant(view));
+      const isInSync = (): Promise<unknown> =>
+        site.waitForView("shop", (view) => isRedundant(view));
       await isInSync();
 
       await site.lab.network.isolate("node1");
       await eventually(() => site.on("node2", "cat /srv/shop/starts")).toContain("node2");
       await site.lab.network.heal();
-      await site.waitForView("shop", (view) => view.witness?.primary === "node2" && isRedundant(view));
+      await site.waitForView(
+        "shop",
+        (view) => view.witness?.primary === "node2" && isRedundant(view),
+      );
 
       for (const node of NODES) {
         await upgradeNode(node, "0.6.0");

@@ -19,12 +19,7 @@ import { readEach } from "../../engine/read-each.ts";
 import { PATCH, type PatchDeps, patchSettings } from "../patch/patch.ts";
 import { planChanges } from "./plan-upgrade.ts";
 import { nodesWith, surveyCluster } from "./survey-cluster.ts";
-import {
-  packageSteps,
-  resultOf,
-  UPGRADE_STEPS,
-  upgradeObstacle,
-} from "./upgrade-steps.ts";
+import { packageSteps, resultOf, UPGRADE_STEPS, upgradeObstacle } from "./upgrade-steps.ts";
 
 export const UPGRADES = "@upgrades";
 
