@@ -46,7 +46,7 @@ describe("a cluster whose node2 runs 0.5.0", () => {
     });
     const checked = (await deps.preflights.check("prod", "shop")) ?? assert.fail();
     const { findings } = await withUpgradeFindings(deps, "prod", checked);
-    expect(findings.filter(({ text }) => text.includes("0.5.0"))).toMatchObject([
+    expect(findings.filter(({ remedy }) => remedy?.includes("upgrade"))).toMatchObject([
       { outcome: "red", text: REFUSAL.message, remedy: REFUSAL.remedy },
     ]);
   });
