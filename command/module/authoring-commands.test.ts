@@ -196,12 +196,12 @@ describe("a secret parameter", () => {
     expect(await install("unfit", "a\0b", 1)).toContain("without NUL");
   });
 
-  test("is refused while a node runs 0.4.0", async () => {
+  test("is refused while a node runs 0.5.0", async () => {
     const run = (agentVersion: string) =>
       node.call("POST", "/v1/nodes/self/report", { ...report("STOP"), agentVersion });
-    await run("0.4.0");
-    expect(await install("early", SECRET, 8)).toContain("node1 runs Mirrorfarm 0.4.0");
     await run("0.5.0");
+    expect(await install("early", SECRET, 8)).toContain("node1 runs Mirrorfarm 0.5.0");
+    await run("0.6.0");
     await install("early");
   });
 });
