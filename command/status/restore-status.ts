@@ -16,7 +16,7 @@ export async function unfinishedRestores(
     .sort((a, b) => b.createdAtMs - a.createdAtMs);
   const jobs: ReceivedJob[] = [];
   for (const { id, health } of modules) {
-    const jobId = newestFirst.find(({ moduleId }) => moduleId === id)?.jobId;
+    const jobId = newestFirst.find(({ moduleId }) => moduleId === id)?.job?.id;
     if (!jobId?.startsWith("restore_") || health === "Protected") continue;
     const job = await api.call(jobApi.get, { c: clusterId, id: jobId }).catch(() => null);
     if (job !== null && job.state !== "done") jobs.push(job);

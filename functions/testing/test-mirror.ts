@@ -14,7 +14,7 @@ import { report } from "./test-report.ts";
 const NODES = ["node1", "node2"];
 
 export class TestMirror {
-  /** By node. A node without an entry reports as a 0.3.0 agent does. */
+  /** By node. A node without an entry reports no usage. */
   readonly usage = new Map<string, NodeUsage>();
   readonly #cp: ControlPlane;
   #epoch = 1;
@@ -43,10 +43,11 @@ export class TestMirror {
     }
   }
 
-  /** Both nodes report; without arguments, that the module is Protected. */
+  /** Both nodes report; without arguments, that the module is Protected. The primary logs `event`. */
   async report(
     primary: Partial<ModuleReport> = {},
     secondary: Partial<ModuleReport> = {},
+    event?: "serviceUp" | "serviceDown",
   ): Promise<void> {
     for (const nodeId of NODES) {
       const isPrimary = nodeId === this.#primary;
@@ -57,11 +58,16 @@ export class TestMirror {
         ...(isPrimary ? primary : secondary),
       }));
       const sentAtMs = this.#cp.clock.nowMs();
+      const draft = { atMs: sentAtMs, moduleId: "shop", severity: "S" } as const;
       await processReport(this.#cp, "prod", nodeId, {
         ...base,
         sentAtMs,
         modules,
         usage: this.usage.get(nodeId),
+        events:
+          isPrimary && event
+            ? [{ ...draft, id: `${event}.${sentAtMs}`, kind: event, text: event }]
+            : [],
       });
     }
   }

@@ -9,13 +9,14 @@ import type { ApiFailure } from "#model/contract/errors.ts";
 import { failure } from "#model/contract/errors.ts";
 import type { EventDraft } from "#model/contract/status/events.ts";
 import { err, ok, type Result } from "#model/shared/result.ts";
+import { withMarkedAdvice } from "#model/states/advice-of-last-release.ts";
 import type { Versioned } from "../state/collection.ts";
 import { pendingCommands } from "../state/commands/operations.ts";
 import type { ControlPlane } from "../state/control-plane.ts";
 import type { NewEvent } from "../state/event-log.ts";
 import { indexInstance } from "../state/instance-index.ts";
 import { EVERYWHERE, type ReportRecord } from "../state/records.ts";
-import { clusterTopic, nodeTopic } from "../state/signals.ts";
+import { clusterTopic } from "../state/signals.ts";
 import { recordOutages } from "./outages/outage-records.ts";
 import { serviceChangeTimes } from "./outages/service-changes.ts";
 
@@ -83,7 +84,7 @@ export async function processReport(
   const node = { cluster: clusterId, node: nodeId };
   const drafts = events.map((draft) => fromNode(nodeId, draft, clock, nowMs));
   const record: ReportRecord = {
-    report,
+    report: withMarkedAdvice(report),
     receivedAtMs: nowMs,
     ...clock,
     ...(quietMs === REPORT_TIMEOUT_MS ? {} : { quietMs }),
@@ -107,10 +108,7 @@ export async function processReport(
     });
   }
   cp.signals.notify(clusterTopic(clusterId));
-  const commands = await pendingCommands(cp, clusterId, nodeId);
-  const commandsWaiting = commands.length;
-  // This report may have released a start step that waited for an installation.
-  if (commands.some(({ applies }) => applies)) cp.signals.notify(nodeTopic(clusterId, nodeId));
+  const commandsWaiting = (await pendingCommands(cp, clusterId, nodeId)).length;
   const answer = {
     serverTimeMs: nowMs,
     nextReportMs: isIdle && commandsWaiting === 0 ? idleReportMs : REPORT_BUSY_MS,

@@ -41,6 +41,7 @@ export function newProblem(key: Key, text: string, values: Record<string, unknow
     text,
     ...(remedy === "" ? {} : { remedy }),
     ...(actions && { actions: [...actions] }),
+    ...(PROBLEMS[key].choosesCopy && { choosesCopy: true }),
   };
 }
 

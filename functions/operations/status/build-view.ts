@@ -21,6 +21,7 @@ import { markSuperseded } from "#model/states/freshness.ts";
 import { lostWritesProblems } from "#model/states/lost-writes.ts";
 import { newerCopyText } from "#model/states/newer-copy.ts";
 import { problemsIn, problemsOf, withoutSymptoms } from "#model/states/problems.ts";
+import { releaseProblems } from "#model/states/release-problem.ts";
 import { reportedHealth } from "#model/states/reported-health.ts";
 import { withSafeAdvice } from "#model/states/safe-advice.ts";
 import { isSimulatedNode, sharedHostProblem } from "#model/states/shared-host.ts";
@@ -80,7 +81,9 @@ function nodePart(source: ViewSource, id: string, addresses: Record<string, stri
   const identity = source.nodes.get(id);
   const report = source.reports.get(id);
   const current = currentReport(source.reports, id, source.nowMs);
-  const problems = current?.problems ?? [];
+  const problems =
+    current === null ? [] : [...releaseProblems(id, current), ...(current.problems ?? [])];
+  const duplicate = recentDuplicate(source, id);
   return {
     part: "node",
     id,
@@ -101,9 +104,10 @@ function nodePart(source: ViewSource, id: string, addresses: Record<string, stri
     modules: report?.report.modules.map(({ moduleId }) => moduleId) ?? [],
     warnings: [
       ...(report?.report.warnings ?? []),
-      ...duplicateWarning(source, id),
+      ...(duplicate === undefined ? [] : [duplicate.text]),
       ...newerConfiguration(source, id),
     ],
+    ...(duplicate?.awaitsOperator && { acceptRemedy: duplicate.text }),
   };
 }
 
@@ -121,9 +125,9 @@ function newerConfiguration({ cluster, reports }: ViewSource, id: string): reado
 /** How long the warning about a duplicate machine lasts after its last refused request. */
 const DUPLICATE_WARNING_MS = 60_000;
 
-function duplicateWarning({ incumbents, nowMs }: ViewSource, id: string): readonly string[] {
+function recentDuplicate({ incumbents, nowMs }: ViewSource, id: string): IncumbentRecord["second"] {
   const second = incumbents.get(id)?.second;
-  return second === undefined || nowMs - second.atMs > DUPLICATE_WARNING_MS ? [] : [second.text];
+  return second && nowMs - second.atMs <= DUPLICATE_WARNING_MS ? second : undefined;
 }
 
 const EXPLANATION_CHARS_MAX = 1000;
@@ -221,7 +225,8 @@ function moduleOnNode(source: ViewSource, entry: ModuleEntry, nodeId: string): M
   const record = source.reports.get(nodeId);
   const report = record?.report.modules.find((module) => module.moduleId === moduleId) ?? null;
   const current = currentReport(source.reports, nodeId, source.nowMs);
-  const problems = current === null ? [] : [...problemsIn(current, moduleId)];
+  const problems =
+    current === null ? [] : [...releaseProblems(nodeId, current), ...problemsIn(current, moduleId)];
   const vip = { moduleId, address: report?.vips[0]?.address };
   const arp = current && cloudArpProblem(source.cluster.settings, vip, nodeId, current);
   if (arp) problems.push(arp);

@@ -9,6 +9,7 @@ import { commandName } from "#model/backup/restore-reason.ts";
 import type {
   CommandRequest,
   CommandResult,
+  JobName,
   NodeCommand,
   NodeCommandKind,
   Operation,
@@ -22,7 +23,6 @@ import { dependsOnEpoch } from "#model/states/command-epoch.ts";
 import type { ControlPlane } from "../control-plane.ts";
 import type { OperationRecord } from "../records.ts";
 import { clusterTopic, nodeTopic } from "../signals.ts";
-import { awaitsInstallation } from "../versions/older-agents.ts";
 import { markBusy, runningOperations } from "./operation-activity.ts";
 
 /** Time for a node to start a step, measured from the start of its phase. */
@@ -46,7 +46,7 @@ export interface Plan {
   readonly paths?: string[];
   readonly checker?: string;
   readonly reason?: string;
-  readonly jobId?: string;
+  readonly job?: JobName;
   readonly loss?: string;
   /** Nodes per phase. */
   readonly phases: readonly (readonly string[])[];
@@ -156,19 +156,15 @@ export async function pendingCommands(
     .map(({ value }) => advance(value.operation, cp.clock.nowMs()))
     .filter((operation) => operation.state === "running")
     .sort((a, b) => a.createdAtMs - b.createdAtMs || (a.id < b.id ? -1 : 1));
-  const commands: NodeCommand[] = [];
-  for (const operation of operations) {
-    const { applies, moduleId } = operation;
-    for (const step of openSteps(operation).filter((candidate) => candidate.nodeId === nodeId)) {
-      if (applies && (await awaitsInstallation(cp, clusterId, moduleId, step))) continue;
-      commands.push(asCommand(operation, step, cp.clock.nowMs()));
-    }
-  }
-  return commands;
+  return operations.flatMap((operation) =>
+    openSteps(operation)
+      .filter((step) => step.nodeId === nodeId)
+      .map((step) => asCommand(operation, step, cp.clock.nowMs())),
+  );
 }
 
 function asCommand(operation: Operation, step: OperationStep, nowMs: number): NodeCommand {
-  const { node, dataFrom, epoch, forMs, reason, applies } = operation;
+  const { node, dataFrom, epoch, forMs, reason, job, applies } = operation;
   // The epoch is not checked for a version change, whose own steps start new epochs, or for the
   // start of a node that only receives a resync.
   const isReceiver = step.kind === "start" && dataFrom !== step.nodeId;
@@ -193,6 +189,7 @@ function asCommand(operation: Operation, step: OperationStep, nowMs: number): No
     ...(operation.paths === undefined ? {} : { paths: operation.paths }),
     ...(operation.checker === undefined ? {} : { checker: operation.checker }),
     ...(reason === undefined ? {} : { reason }),
+    ...(job === undefined ? {} : { job }),
   };
 }
 

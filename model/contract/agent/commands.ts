@@ -108,6 +108,10 @@ export const NodeCommandKind = z.enum([
 ]);
 export type NodeCommandKind = z.infer<typeof NodeCommandKind>;
 
+/** The job that has sent a command. Since 0.7.0. */
+export const JobName = z.object({ id: Id, title: Sentence });
+export type JobName = z.infer<typeof JobName>;
+
 export const NodeCommand = z.object({
   id: Id,
   operationId: Id,
@@ -123,6 +127,7 @@ export const NodeCommand = z.object({
   paths: z.optional(RepairPaths),
   checker: z.optional(Word),
   reason: z.optional(Sentence),
+  job: z.optional(JobName),
   withoutWitness: z.optional(z.boolean()),
   /** The module version that this operation puts into effect. */
   applies: z.optional(VersionId),
@@ -141,7 +146,7 @@ export const COMMANDS_PER_POLL_MAX = 32;
 export const NodeCommandsQuery = z.object({
   known: z.optional(z.string().check(z.maxLength(4000))),
   waitMs: z.optional(z.coerce.number().check(z.minimum(0), z.maximum(30_000))),
-  /** Set by agents that answer queries (node-queries.ts). */
+  /** Always set, because a control plane of 0.6.0 otherwise sends no queries (node-queries.ts). */
   queries: z.optional(z.literal("1")),
 });
 export const NodeCommands = z.object({
@@ -193,8 +198,7 @@ export const Operation = z.object({
   paths: z.optional(RepairPaths),
   checker: z.optional(Word),
   reason: z.optional(Sentence),
-  /** The job that sent the command. Since 0.7.0. */
-  jobId: z.optional(Id),
+  job: z.optional(JobName),
   /** The possible data loss, as estimated when the command was requested. */
   loss: z.optional(Sentence),
   /** The module version that this operation puts into effect. */

@@ -27,7 +27,6 @@ import { planChanges, planPackages } from "./plan-upgrade.ts";
 import { EDITED, nodesWith, type Survey, surveyCluster } from "./survey-cluster.ts";
 import { TEMPLATE_STEPS } from "./template-steps.ts";
 
-export const STILL_PENDING = "Still pending:";
 const ADVICE = new Map([
   ["processes", "upgrade again, which switches over once more"],
   ["edited", EDITED],
@@ -61,7 +60,7 @@ export function resultOf(
     const obstacle = ADVICE.get(kind) ?? (kind === "template" ? obstacles.get(subject) : undefined);
     return obstacle === undefined ? `${text}.` : `${text}: ${obstacle}.`;
   });
-  return { ...done(`${STILL_PENDING} ${texts.join(" ")}`), isWarning: true };
+  return { ...done(`Still pending: ${texts.join(" ")}`), isWarning: true };
 }
 
 /** A step that decides from a new survey. */
@@ -128,14 +127,6 @@ const review = surveyStep(async (found, { job, task }) => {
   return { ...resultOf(found, settingsOf(job).version), isProvisional: isUnexplained };
 });
 
-/** Only a job that release 0.5.0 began for nodes of 0.4.0 has this step. */
-const enable: ClusterStep = {
-  evaluate: async () =>
-    failed(
-      "Install 0.5.0 on the nodes by hand, uninstall the module mirrorfarm-upgrade if it exists, and upgrade again.",
-    ),
-};
-
 const withAdvice = (result: StepResult): StepResult =>
   result.kind === "failed"
     ? failed(
@@ -145,7 +136,6 @@ const withAdvice = (result: StepResult): StepResult =>
 
 export const UPGRADE_STEPS = {
   survey,
-  enable,
   package: PACKAGE_STEP,
   plan,
   // The job's settings forbid a reboot.

@@ -8,7 +8,7 @@ import type { PendingUpgrade } from "#model/contract/jobs/upgrades.ts";
 import { pendingUpgrades } from "#model/jobs/pending-upgrades.ts";
 import { err, ok } from "#model/shared/result.ts";
 import { EVERYWHERE } from "../../../../state/records.ts";
-import { readReports } from "../../../../state/versions/older-agents.ts";
+import { readReports } from "../../../../state/versions/node-versions.ts";
 import { upgradeReports } from "../../../versions/upgrade-reports.ts";
 import { clusterLabels, hasDoneStep, waveOf } from "../../engine/canary.ts";
 import { type JobDeps, readViews } from "../../engine/job-deps.ts";
@@ -19,13 +19,7 @@ import { readEach } from "../../engine/read-each.ts";
 import { PATCH, type PatchDeps, patchSettings } from "../patch/patch.ts";
 import { planChanges } from "./plan-upgrade.ts";
 import { nodesWith, surveyCluster } from "./survey-cluster.ts";
-import {
-  packageSteps,
-  resultOf,
-  STILL_PENDING,
-  UPGRADE_STEPS,
-  upgradeObstacle,
-} from "./upgrade-steps.ts";
+import { packageSteps, resultOf, UPGRADE_STEPS, upgradeObstacle } from "./upgrade-steps.ts";
 
 export const UPGRADES = "@upgrades";
 
@@ -40,7 +34,7 @@ export const UPGRADE: JobKind = {
     ...PATCH.labels,
     ...LABELS,
     result(job, cause) {
-      const { length } = job.tasks.filter(({ text }) => text.startsWith(STILL_PENDING));
+      const { length } = job.tasks.filter(({ isWarning }) => isWarning);
       const note = length === 0 ? [] : [`Changes remain pending in ${length} of them.`];
       return [LABELS.result(job, null), ...note, cause ?? []].flat().join(" ");
     },
@@ -73,10 +67,10 @@ export async function upgradePlan(deps: PatchDeps, request: UpgradeRequest): Pro
   return ok({ tasks, patch: patchSettings(deps, "never"), upgrade: { rehearses } });
 }
 
-const unchanged = (...result: Parameters<typeof resultOf>): ModulePlan => ({
-  steps: [],
-  text: resultOf(...result).text.slice(0, 400),
-});
+function unchanged(...found: Parameters<typeof resultOf>): ModulePlan {
+  const { text, isWarning } = resultOf(...found);
+  return { steps: [], text: text.slice(0, 400), isWarning };
+}
 
 /** Reads no archive. Null if there is no such cluster. */
 async function readPending(
