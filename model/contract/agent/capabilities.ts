@@ -19,7 +19,7 @@ export const unsupportedText = (node: string, release: string): string =>
   `${node} runs Mirrorfarm ${release}, which is no longer supported`;
 
 /** For a peer, which gets the cause and the remedy as one text. */
-export const tooOldText = (node: string, release = "before 0.6.0"): string =>
+export const tooOldText = (node: string, release: string): string =>
   `${unsupportedText(node, release)}: upgrade ${node} to 0.6.0 first, one release at a time`;
 
 /** An earlier agent reads by-module settings with `public` as if they listed no module. */
@@ -55,14 +55,8 @@ export const agentSupports = (
  * `loneCopy`: marks directories that may hold writes that the peer lacks.
  */
 export const DATA_CAPABILITIES = ["ownUnmount", "snapshots", "archive", "loneCopy"] as const;
-export type DataCapability = (typeof DATA_CAPABILITIES)[number];
 
 export const DATA_ANNOUNCEMENT = { capabilities: DATA_CAPABILITIES };
-
-export const dataCapabilities = (opened: {
-  readonly capabilities?: readonly string[];
-}): readonly DataCapability[] =>
-  DATA_CAPABILITIES.filter((name) => opened.capabilities?.includes(name));
 
 /** Between two data processes, a list is a bit mask. The index is the bit, so only append. */
 const STREAM = ["compression"] as const;
