@@ -18,11 +18,7 @@ export async function systemRefusal(
     const reason = refusals?.[isWindows ? "windows" : "linux"] ?? null;
     if (reason === null) continue;
     const text = `${nodeId} runs ${isWindows ? "Windows" : "Linux"}: ${reason}`;
-    const refusal = failure(
-      "conflict",
-      text,
-      "change the module, or choose nodes with --nodes",
-    );
+    const refusal = failure("conflict", text, "change the module, or choose nodes with --nodes");
     return inField("nodes", refusal);
   }
   return null;

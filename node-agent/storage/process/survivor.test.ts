@@ -18,7 +18,13 @@ test.each([
     kind: "hello",
     spoken: SUPPORTED_PROTOCOLS,
     options,
-    opened: { port: 1, dataIsComplete: true, dataIsEmpty: false, uncovered: "unchanged", ...announced },
+    opened: {
+      port: 1,
+      dataIsComplete: true,
+      dataIsEmpty: false,
+      uncovered: "unchanged",
+      ...announced,
+    },
     standing: { role: "primary", epoch: 1, isAttached: true, isPeerRequired: true },
   };
   expect(findMismatch(hello, { ...options, leaseCell: { descriptor: -1 } })).toBe(expected);
