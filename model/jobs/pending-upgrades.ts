@@ -22,9 +22,11 @@ export function isOlderRelease(version: string, than: string): boolean {
  * Why no package may be installed on the node; null if one may. An agent of 0.6.0 does not report the
  * release of its old processes, and later agents cannot work with those of 0.5.0.
  */
-export function oldProcessObstacle(nodeId: string, report: UpgradeReport): string | null {
-  const { agentVersion, oldProcesses = [] } = report;
+export function oldProcessObstacle(nodeId: string, report: NodeReport): string | null {
+  const { agentVersion, oldProcesses = [], patch } = report;
   if (oldProcesses.length === 0 || !agentVersion.startsWith("0.6.")) return null;
+  // A failed installation may have replaced their files. The package checks the guard itself.
+  if (patch?.state === "failed") return null;
   return `${nodeId} still runs processes from before its installation of ${agentVersion}: switch its modules over to the other node, and run systemctl restart mirrorfarm on ${nodeId}.`;
 }
 

@@ -5,5 +5,6 @@
 export function truncate(text: string, lengthMax: number): string {
   if (text.length <= lengthMax) return text;
   const parts = text.slice(0, lengthMax - 1).split("`");
-  return `${(parts.length % 2 === 0 ? parts.slice(0, -1) : parts).join("`")}…`;
+  const isInCommand = parts.length % 2 === 0 && text.includes("`", lengthMax - 1);
+  return `${(isInCommand ? parts.slice(0, -1) : parts).join("`")}…`;
 }

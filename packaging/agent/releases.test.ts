@@ -114,6 +114,17 @@ test("unpacked files run only after their activation, unless there is no release
   expect(installation.build).toBe("first");
 });
 
+test("a program gets its caller's environment unchanged", () => {
+  const installation = new Installation();
+  installation.unpack("first", "console.log(JSON.stringify(process.env))");
+  execFileSync(installation.script, ["activate"]);
+  const names = ["root", "self", "name", "release", "node", "program", "word", "own"];
+  const env = Object.fromEntries(names.map((name) => [name, "kept"]));
+  const { root } = installation;
+  const output = execFileSync(join(root, "bin/node"), [join(root, "command/main.js")], { env });
+  expect(JSON.parse(String(output))).toMatchObject(env);
+});
+
 test("a repeated activation keeps the release", () => {
   const installation = new Installation();
   const name = installation.install("first");

@@ -176,6 +176,16 @@ describe.runIf(HAS_HISTORY)("an upgrade from 0.6.0 (needs the Git history)", () 
     expect([(await run()).state, prod.log]).toEqual(["failed", ["package node2"]]);
   });
 
+  test("can be repeated after an installation that failed once it had replaced the files", async () => {
+    const { fleet, prod, run } = await setUp();
+    prod.failing.add("package node2");
+    expect((await run()).state).toBe("failed");
+    prod.failing.clear();
+    Object.assign(prod.nodes.get("node2") ?? {}, { release: "0.6.0", hasOldGuard: true });
+    await fleet.act();
+    expect((await run()).text).toBe("1 of 1 clusters upgraded.");
+  });
+
   test("refuses a node before 0.6.0 with a remedy, in the canary or in its turn", async () => {
     const { fleet, start, run } = await setUp();
     const other = await fleet.add("other");
