@@ -44,7 +44,7 @@ type LinkOptions = {
 };
 
 async function start(nodeId: string, options: LinkOptions = {}): Promise<TestLink> {
-  const { at = address, instanceId = `${nodeId}-1`, agentVersion = "0.4.0" } = options;
+  const { at = address, instanceId = `${nodeId}-1`, agentVersion = "0.6.0" } = options;
   const log: string[] = [];
   const problems = new ProblemList(() => undefined);
   const link = await startLink({
