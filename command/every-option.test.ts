@@ -512,7 +512,7 @@ const CASES: readonly Case[] = [
   ["audit --limit 2", 0, "/v1/audit?limit=2"],
   ['api PUT /v1/clusters/prod --data {"timers":"tolerant"}', 0, '"timers": "tolerant"'],
   ["cluster timers tolerant --no-wait", 0, "Timers: tolerant"],
-  ["cluster timers tolerant --timeout 1s", 0, '"requireLiveTimers":true'],
+  ["cluster timers tolerant --timeout 1s", 0, '"timers":"tolerant"'],
   ["login $AGENTS --ca 00", 5, "matches the fingerprint"],
   ["cluster create test a=127.0.0.21 --timers fast", 0, '"timers":"fast"'],
   ["cluster show test --xml", 0, 'addr="127.0.0.21"'],

@@ -1,6 +1,6 @@
 /**
  * The agent's entry point: `node node-agent/main.ts [--state DIR] …`. The guard (guard/guard-main.ts)
- * normally starts it, after filling the compile cache. agent/agent-main.ts wires the agent up.
+ * normally starts it, after filling the compile cache. agent/wiring/agent-main.ts wires the agent up.
  */
 
 import { readSettings } from "./cluster/configuration/settings.ts";
@@ -18,4 +18,4 @@ if (isUnsupportedGuard(process.ppid, INSTALLATION.root)) {
 }
 const settings = readSettings(process.argv.slice(2));
 if (settings.ok) enableCodeCache(settings.value.stateDirectory);
-await import("./agent/agent-main.ts");
+await import("./agent/wiring/agent-main.ts");

@@ -18,7 +18,7 @@ test("every process and worker of the agent is discovered", () => {
   const files = productFiles("command", "node-agent");
   const programs = files.filter((path) => /-(main|thread|worker)\.ts$/.test(path));
   const entries = findEntryPoints(files);
-  const imported = ["node-agent/agent/agent-main.ts"];
+  const imported = ["node-agent/agent/wiring/agent-main.ts"];
   const namedByPackaging = ["node-agent/cli/cli-main.ts", "node-agent/cli/windows/install-main.ts"];
   const undiscovered = programs.filter((path) => !entries.includes(path));
   expect(undiscovered).toEqual([...imported, ...namedByPackaging]);

@@ -34,7 +34,7 @@ async function run(
   if (profile !== undefined) {
     // The version keeps a mistyped cluster name from creating a cluster.
     const { version } = (await api.snapshot()).cluster;
-    const body = { timers: profile, requireLiveTimers: true, seenVersion: version };
+    const body = { timers: profile, seenVersion: version };
     await api.call(clusterApi.configure, { body });
   }
   const waits = profile !== undefined && options.wait;

@@ -22,7 +22,10 @@ export function isOlderRelease(version: string, than: string): boolean {
  * Why no package may be installed on the node; null if one may. An agent of 0.6.0 does not report the
  * release of its old processes, and later agents cannot work with those of 0.5.0.
  */
-export function oldProcessObstacle(nodeId: string, report: NodeReport): string | null {
+export function oldProcessObstacle(
+  nodeId: string,
+  report: UpgradeReport & Pick<NodeReport, "patch">,
+): string | null {
   const { agentVersion, oldProcesses = [], patch } = report;
   if (oldProcesses.length === 0 || !agentVersion.startsWith("0.6.")) return null;
   // A failed installation may have replaced their files. The package checks the guard itself.

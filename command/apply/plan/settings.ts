@@ -125,7 +125,7 @@ function compare(
   ];
   const changed = parts.filter(([, lines]) => lines.length > 0);
   return {
-    request: Object.assign({ requireLiveTimers: true }, ...changed.map(([part]) => part)),
+    request: Object.assign({}, ...changed.map(([part]) => part)),
     differences: changed.flatMap(([, lines]) => lines),
   };
 }
@@ -138,8 +138,8 @@ async function validated({ api }: ClusterScope, request: ClusterRequest): Promis
     return await api.call(clusterApi.validate, { body: request });
   } catch (error) {
     if (!(error instanceof CliError) || error.isTransient) throw error;
-    const { networks, nodes, timers, requireLiveTimers } = request;
-    const steps = { nodes: { networks, nodes }, timers: { timers, requireLiveTimers } };
+    const { networks, nodes, timers } = request;
+    const steps = { nodes: { networks, nodes }, timers: { timers } };
     for (const [name, body] of Object.entries(steps)) {
       const refusal = await api.call(clusterApi.validate, { body }).catch((cause) => cause);
       if (refusal instanceof CliError) throw new FileMistake([name], refusal.textWithRemedy);

@@ -64,7 +64,7 @@ function ChangeDialog({ state: { clusterId, cluster }, onClose }: ChangeDialogPr
   const request = useRequest(useSession().api);
   const [timers, setTimers] = useState<string>(cluster.settings.timers);
   const save = async () => {
-    const body = unchecked({ timers, requireLiveTimers: true, seenVersion: cluster.version });
+    const body = unchecked({ timers, seenVersion: cluster.version });
     if (await request.send(clusterApi.configure, { c: clusterId, body })) onClose();
   };
   return (

@@ -66,6 +66,9 @@ export const commandOf = (processId: number): string => readProc(`${processId}/c
 /** Ends in " (deleted)" once the file is replaced. Empty if the process has exited. */
 export const programOf = (processId: number): string => readProcLink(`${processId}/exe`);
 
+/** Runs the program of a process, even if its file has been deleted. */
+export const programPathOf = (processId: number): string => `/proc/${processId}/exe`;
+
 /** The process's program has been replaced since it started, or is the Node of another release. */
 export function hasReplacedProgram(processId: number): boolean {
   const program = programOf(processId);

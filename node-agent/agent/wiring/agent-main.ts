@@ -2,31 +2,31 @@
 
 import { watchFile } from "node:fs";
 import { flushCompileCache } from "node:module";
-import { PortCheck } from "../cluster/checks/port-check.ts";
-import { openAnnouncedEvents } from "../cluster/cloud-events/find-cloud.ts";
-import { ModuleStore } from "../cluster/configuration/module-store.ts";
-import { lookUpNodes, withNodeAddresses } from "../cluster/peer/node-names.ts";
-import { HostedMirror } from "../modules/mirror/hosted-mirror.ts";
-import { stopAddedUnits } from "../modules/processes/added-units.ts";
-import { retireCopy, retireDropped } from "../modules/retirement/retire-copy.ts";
-import { checkAddedAddresses } from "../modules/vip/check-new-address.ts";
-import { agentHost } from "../platform/agent-host.ts";
-import { ModuleLog } from "../platform/module-log.ts";
-import { watchPressure } from "../platform/overload/pressure-watch.ts";
-import type { ProblemList } from "../platform/reports/problem-list.ts";
-import type { NodeTask } from "../tasks/node-task.ts";
-import { Agent } from "./agent.ts";
-import { watchDependencies } from "./dependency-watch.ts";
-import { EventOutbox } from "./event-outbox.ts";
-import { protectAgent } from "./protect-agent.ts";
-import { reportPushFailure } from "./push-problem.ts";
-import { reportUnreachableRegion } from "./region-problem.ts";
-import { watchStateDisk } from "./state-disk-watch.ts";
-import { renewCertificate } from "./wiring/certificate.ts";
-import { serveLocalApi, serveProbe } from "./wiring/listeners.ts";
-import { mirrorPorts, modulePorts, survivingSlot } from "./wiring/module-ports.ts";
-import { farmHeartbeats, peerTransport, watchedConfigurations } from "./wiring/network.ts";
-import { nodeTasks } from "./wiring/node-tasks.ts";
+import { PortCheck } from "../../cluster/checks/port-check.ts";
+import { openAnnouncedEvents } from "../../cluster/cloud-events/find-cloud.ts";
+import { ModuleStore } from "../../cluster/configuration/module-store.ts";
+import { lookUpNodes, withNodeAddresses } from "../../cluster/peer/node-names.ts";
+import { HostedMirror } from "../../modules/mirror/hosted-mirror.ts";
+import { stopAddedUnits } from "../../modules/processes/added-units.ts";
+import { retireCopy, retireDropped } from "../../modules/retirement/retire-copy.ts";
+import { checkAddedAddresses } from "../../modules/vip/check-new-address.ts";
+import { agentHost } from "../../platform/agent-host.ts";
+import { ModuleLog } from "../../platform/module-log.ts";
+import { watchPressure } from "../../platform/overload/pressure-watch.ts";
+import type { ProblemList } from "../../platform/reports/problem-list.ts";
+import type { NodeTask } from "../../tasks/node-task.ts";
+import { Agent } from "../agent.ts";
+import { watchDependencies } from "../dependency-watch.ts";
+import { EventOutbox } from "../event-outbox.ts";
+import { protectAgent } from "../protect-agent.ts";
+import { reportPushFailure } from "../push-problem.ts";
+import { reportUnreachableRegion } from "../region-problem.ts";
+import { watchStateDisk } from "../state-disk-watch.ts";
+import { renewCertificate } from "./certificate.ts";
+import { serveLocalApi, serveProbe } from "./listeners.ts";
+import { mirrorPorts, modulePorts, survivingSlot } from "./module-ports.ts";
+import { farmHeartbeats, peerTransport, watchedConfigurations } from "./network.ts";
+import { nodeTasks } from "./node-tasks.ts";
 import {
   BOOT_ID,
   clock,
@@ -40,9 +40,9 @@ import {
   SYSTEM,
   serverOffsetMs,
   VERSION,
-} from "./wiring/runtime.ts";
-import { handleSignals } from "./wiring/signals.ts";
-import { openRuntime } from "./wiring/start-up.ts";
+} from "./runtime.ts";
+import { handleSignals } from "./signals.ts";
+import { openRuntime } from "./start-up.ts";
 
 function watchHost({ client, guard, stopping }: Runtime, problems: ProblemList): void {
   watchDependencies({
