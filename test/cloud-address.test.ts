@@ -412,7 +412,7 @@ test("nodes whose reports name no usable VM are refused", async () => {
   const own = existingMachine("gcp", "node2");
   for (const [machine, status, text] of [
     [undefined, 4, "has not reported a VM"],
-    [{ cloud: "gcp", id: own.id }, 4, "upgrade its agent"],
+    [{ cloud: "gcp", id: own.id }, 4, "has not reported a VM"],
     [existingMachine("aws", "node2"), 4, "not in one cloud"],
     [{ ...own, location: "projects/123/../other" }, 4, "not a standalone VM"],
     [{ ...own, id: "1" }, 3, "cannot find the VM of node2"],
