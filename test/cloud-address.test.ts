@@ -2,6 +2,7 @@
  * `protect --cloud-address` against a real control plane, the emulated accounts' documents on a
  * loopback port, and a script as a fake OpenTofu.
  */
+// @module-tag extra
 import { once } from "node:events";
 import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import type { AddressInfo } from "node:net";

@@ -7,7 +7,7 @@ export type Duration = Pick<
 >;
 
 /** The average of the slices. A longer job gets a slice to itself. */
-const SLICE_SECONDS = 500;
+const SLICE_SECONDS = 300;
 /** Only `npm run test:release` runs a longer job. */
 const JOB_SECONDS_MAX = 900;
 /** The table omits shorter jobs of the core. */

@@ -111,11 +111,11 @@ describe("the rotation", () => {
     seconds.map((extraSeconds) => result({ selection: `${extraSeconds}`, extraSeconds }));
 
   test("balances the slices, gives a long job its own, and omits one that is too long", () => {
-    const slices = slicesOf([job()], rows(0, 100, 150, 250, 300, 700, 5_000));
+    const slices = slicesOf([job()], rows(0, 60, 90, 150, 180, 420, 5_000));
     expect(slices.map((jobs) => jobs.map(({ selection }) => selection).join())).toEqual([
-      "700",
-      "300,100",
-      "250,150",
+      "420",
+      "180,60",
+      "150,90",
     ]);
   });
 

@@ -1,3 +1,4 @@
+// @module-tag extra
 import { exec } from "node:child_process";
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,4 +1,5 @@
 /** Another program deletes or changes the files that a restore stages. */
+// @module-tag extra
 import { describe, expect, test } from "vitest";
 import { storeOf } from "../../platform/file-stores.ts";
 import { ResticError } from "./restic-error.ts";

@@ -1,3 +1,4 @@
+// @module-tag extra
 import { execSync, spawn } from "node:child_process";
 import { mkdtempSync, promises, rmSync, writeFileSync } from "node:fs";
 import { syncBuiltinESMExports } from "node:module";

@@ -1,4 +1,5 @@
 /** Restores of a backup whose paths differ from the module's. */
+// @module-tag extra
 
 import { readlinkSync, writeFileSync } from "node:fs";
 import { describe, expect, test, vi } from "vitest";

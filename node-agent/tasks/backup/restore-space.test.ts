@@ -1,4 +1,5 @@
 /** Restores in place on a disk that is too small for both versions, and across restarts of the agent. */
+// @module-tag extra
 import { execSync } from "node:child_process";
 import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, onTestFinished, test } from "vitest";

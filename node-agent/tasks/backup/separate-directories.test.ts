@@ -1,4 +1,5 @@
 /** Continuous backups to a directory across switchovers, with two real engines. */
+// @module-tag extra
 import { randomBytes } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";

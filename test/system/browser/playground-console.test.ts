@@ -1,4 +1,5 @@
 /** The console of the real playground finishes each task that it offers. */
+// @module-tag extra
 
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";

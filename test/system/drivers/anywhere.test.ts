@@ -1,3 +1,4 @@
+// @module-tag extra
 import { definePacketTests } from "./packet-tests.ts";
 
 definePacketTests("anywhere");

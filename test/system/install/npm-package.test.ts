@@ -1,4 +1,5 @@
 /** Installs the npm package outside the checkout, with the host's own Node and npm. */
+// @module-tag extra
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";

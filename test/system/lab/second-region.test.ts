@@ -1,4 +1,5 @@
 /** Runs the Lambda bundles of two Regions over one table. Each test impairs a Region and then powers off a node. */
+// @module-tag extra
 import { expect, test } from "vitest";
 import { extraUnless } from "#model/testing/length.ts";
 import { addAlertChannel, receivedAlerts } from "../../lab/alert-receiver.ts";

@@ -1,4 +1,5 @@
 /** Drills, drains and rollouts through the CLI, with real agents and a client that keeps writing. */
+// @module-tag extra
 
 import { describe, expect, test } from "vitest";
 import { EXTRA } from "#model/testing/length.ts";

@@ -1,4 +1,5 @@
 /** A stop of the whole module leaves both copies current. The tests build on each other. */
+// @module-tag extra
 import { expect, test } from "vitest";
 import { EXTRA } from "#model/testing/length.ts";
 import { eventually, useSite } from "../../site/use-site.ts";

@@ -1,4 +1,5 @@
 /** N-1: node3 is the secondary of three mirrors. It accepts the links of node1 and node2, and connects to node4. */
+// @module-tag extra
 
 import { expect, test } from "vitest";
 import { EXTRA } from "#model/testing/length.ts";

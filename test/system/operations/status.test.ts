@@ -1,4 +1,5 @@
 /** Status and doctor name the cause of each problem. */
+// @module-tag extra
 
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";

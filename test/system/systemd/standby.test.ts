@@ -1,4 +1,5 @@
 /** `protect` builds an empty standby, which then follows the application and rehearses it. The tests build on each other. */
+// @module-tag extra
 import { stripVTControlCharacters } from "node:util";
 import { describe, expect, test } from "vitest";
 import { EXTRA, extraUnless } from "#model/testing/length.ts";

@@ -1,3 +1,4 @@
+// @module-tag extra
 import { describe, expect, test } from "vitest";
 import { shellWord } from "#model/shared/shell-word.ts";
 import { cases } from "#model/testing/length.ts";

@@ -1,4 +1,5 @@
 /** Runs each node's steps in a mount namespace with crontabs of its own. */
+// @module-tag extra
 
 import { execFile, spawnSync } from "node:child_process";
 import {

@@ -13,8 +13,8 @@ import { folderForFile } from "../../../setup/temporary-folder.ts";
 
 const folder = folderForFile("synthesis-");
 
-/** Validation loads the schemas of all AWS services. */
-const timeout = bound(180_000);
+/** Validation loads the schemas of all AWS services, and the stage runs at a low priority. */
+const timeout = bound(600_000);
 const Report = z.object({ pluginReports: z.array(z.unknown()) });
 
 /** The findings of the CDK's validation during synthesis. */
