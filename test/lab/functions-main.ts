@@ -10,6 +10,7 @@ import { appendFileSync, mkdirSync, writeFileSync } from "node:fs";
 import { createServer as createHttp } from "node:http";
 import { createServer as createHttps } from "node:https";
 import { join } from "node:path";
+import * as z from "zod/mini";
 import { KeyWithSecret } from "#model/contract/access/users.ts";
 import {
   REGION,
@@ -126,8 +127,10 @@ await new Promise<void>((resolve) => {
 });
 
 const key = { name: "lab", grants: { "*": "admin" }, expiresInMs: KEY_MS };
+// The functions may be those of the last release, whose other fields differ.
+const Secret = z.pick(KeyWithSecret, { secret: true });
 // On a busy machine, a cold function can exceed its one-second timeouts.
-const makeKey = async () => KeyWithSecret.parse(await deployment.invoke("api", { key }));
+const makeKey = async () => Secret.parse(await deployment.invoke("api", { key }));
 const { secret } = await waitFor("the first key", makeKey, SETUP_MS_MAX, RETRY_MS);
 if (cluster !== undefined) {
   const { id, ...settings } = cluster;
