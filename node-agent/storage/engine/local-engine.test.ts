@@ -1,4 +1,5 @@
 import { type ChildProcess, spawn } from "node:child_process";
+import { once } from "node:events";
 import { existsSync, promises as fs, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "vitest";
@@ -261,9 +262,11 @@ describe.skipIf(!canMount)(
       await pair.open();
       pair.a.holdLease(1);
       await unwrap(pair.a.engine.serve({ epoch: 1, ackBy: "none" }));
-      const script = `cd ${pair.a.tree()} && i=0; while :; do i=$((i+1)); echo $i >> log;
+      // The shell runs a trap only between commands, so no `mv` outlives it and changes the tree after the flush.
+      const script = `trap exit TERM; cd ${pair.a.tree()} && i=0; while :; do i=$((i+1)); echo $i >> log;
       echo $i > f$((i%50)); mkdir -p d$((i%20)); mv f$((i%50)) d$((i%20))/ 2>/dev/null; done`;
-      children.push(spawn("sh", ["-c", script], { stdio: "ignore" }));
+      const writer = spawn("sh", ["-c", script], { stdio: "ignore" });
+      children.push(writer);
       await until(() => existsSync(join(pair.a.real(), "d19")));
       await pair.attach();
       // Operations in flight at each disconnect must be applied exactly once.
@@ -272,10 +275,8 @@ describe.skipIf(!canMount)(
         pair.relay.cut({ refuse: false });
         await until(() => readFileSync(onDiskOfB("log")).length > size);
       }
-      for (const child of children.splice(0)) {
-        child.kill("SIGKILL");
-        await new Promise((resolve) => child.on("exit", resolve));
-      }
+      writer.kill("SIGTERM");
+      await once(writer, "exit");
       await unwrap(pair.a.engine.flush());
       expect(pair.a.events.map((event) => event.kind)).not.toContain("detached");
       expect(pair.differences()).toEqual([]);
