@@ -4,7 +4,7 @@ import { jobReporter } from "./test/runner/reporter.ts";
 import { STAGES, type Stage } from "./test/runner/stages.ts";
 
 /** Their files share a worker's loaded modules, which saves over a second for each. */
-const SHARING_MODULES = ["unit", "sim"];
+const SHARING_MODULES = ["unit", "integration", "sim"];
 /** The time limit of a test outside the core, unless it sets its own. */
 const TAGGED_MS_MAX = 900_000;
 const POLL_MS_MAX = 30_000;

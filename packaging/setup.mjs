@@ -93,6 +93,7 @@ const STAGES = {
     ...["python3", "openssl", "rsync", "rpm", "binutils", "systemd", "attr"],
   ],
   smoke: ["fuse3", "iproute2", "procps", "python3", ...BROWSER],
+  integration: TOOLS,
   sim: [],
   posix: TOOLS,
   contract: TOOLS,

@@ -63,7 +63,7 @@ async function storedSecret(rig: FleetRig, id: string): Promise<string | undefin
   return secretsOf(files.ok ? files.value : []).get("certificate");
 }
 
-describe("apply", { timeout: 120_000 }, () => {
+describe("apply", () => {
   test("shows the difference without a write, creates everything, and then changes nothing", async () => {
     await using rig = await start();
     const planned = await rig.apply(FLEET, "--dry-run");
@@ -337,7 +337,7 @@ clusters: {acme: , globex: {${NODES}}}`;
   });
 });
 
-describe("export", { timeout: 120_000 }, () => {
+describe("export", () => {
   test("recreates the clusters and their own modules on another control plane", async () => {
     await using source = await start();
     await using target = await start();

@@ -49,7 +49,7 @@ async function start(): Promise<FleetRig> {
 const acme = (body: string): string => `clusters: {acme: {${body}}}`;
 const values = (body: string): string => acme(`modules: {app: {values: {${body}}}}`);
 
-describe("false", { timeout: 120_000 }, () => {
+describe("false", () => {
   test("takes away a window, a target, a role and a value", async () => {
     await using rig = await start();
     for (const [file, line] of [
@@ -110,7 +110,7 @@ describe("false", { timeout: 120_000 }, () => {
   });
 });
 
-test("a value that would be taken literally is a mistake", { timeout: 120_000 }, async () => {
+test("a value that would be taken literally is a mistake", async () => {
   await using rig = await start();
   const variable = ["$", "{NAME}"].join("");
   for (const [file, text] of [
@@ -130,9 +130,7 @@ test("a value that would be taken literally is a mistake", { timeout: 120_000 },
   }
 });
 
-test("a password in a value is not exported, and a readable value is not called secret", {
-  timeout: 120_000,
-}, async () => {
+test("a password in a value is not exported, and a readable value is not called secret", async () => {
   await using rig = await start();
   const { out } = await rig.cli("export");
   expect(out).toContain("options: { stored: true }");
@@ -147,9 +145,7 @@ test("a password in a value is not exported, and a readable value is not called 
   expect([shown.includes("sesame"), shown.includes("other22")]).toEqual([true, false]);
 });
 
-test("PagerDuty and Teams channels are applied, and exported without their secrets", {
-  timeout: 120_000,
-}, async () => {
+test("PagerDuty and Teams channels are applied, and exported without their secrets", async () => {
   await using rig = await start();
   const url = rig.environment["SLACK_URL"] ?? "";
   const [key, eventsUrl] = ["a".repeat(32), url.replace("slack-token", "enqueue")];
@@ -175,7 +171,7 @@ test("PagerDuty and Teams channels are applied, and exported without their secre
   expect(printed.join()).not.toMatch(/a{32}|b{32}|slack-token/);
 });
 
-describe("an export", { timeout: 120_000 }, () => {
+describe("an export", () => {
   const LATER_CHANGES = [
     ["user remove eve", "users.eve has been removed"],
     ["user grant bob --role acme=viewer", "acme: users.bob has been changed"],
@@ -218,9 +214,7 @@ describe("an export", { timeout: 120_000 }, () => {
   });
 });
 
-test("apply --rollout restarts the changed modules in their windows", {
-  timeout: 120_000,
-}, async () => {
+test("apply --rollout restarts the changed modules in their windows", async () => {
   await using rig = await FleetRig.start();
   for (const id of ["zeta", "acme"]) await rig.agents.addSite(id, "vip=10.0.0.50");
   const file = `defaults: {modules: {shop: {values: {port: 81}}}}

@@ -12,7 +12,7 @@ import { FleetRig } from "./testing/fleet-rig.ts";
 const ROOT = join(import.meta.dirname, "../..");
 const PAGE = readFileSync(join(ROOT, "docs/guides/fleet.md"), "utf8");
 
-test("the guide's commands work as written", { timeout: 300_000 }, async () => {
+test("the guide's commands work as written", async () => {
   await using rig = await FleetRig.start();
   const read = (name: string): string => readFileSync(join(rig.folder, name), "utf8");
   rig.save("fleet.yaml", /```yaml\n(.*?)```/s.exec(PAGE)?.[1] ?? "");

@@ -52,7 +52,7 @@ test("discovery waits for the first report of nodes that have just joined", asyn
   const polls = vi.spyOn(Api.prototype, "snapshot");
   onTestFinished(() => polls.mockRestore());
   const output = create("trial --dry-run");
-  await expect.poll(() => polls.mock.calls.length, { timeout: 10_000 }).toBeGreaterThan(2);
+  await expect.poll(() => polls.mock.calls.length).toBeGreaterThan(2);
   expect(await withNodes([[debian(17)], [debian(17)]], () => output)).toContain("with version=17");
 });
 

@@ -35,7 +35,7 @@ async function finishRollout(rig: FleetRig): Promise<string> {
   return (await rig.cli("job ls")).out;
 }
 
-describe("a waiting rollout", { timeout: 60_000 }, () => {
+describe("a waiting rollout", () => {
   test("is shown by status, and skips a cluster whose hotfix it would undo", async () => {
     await using rig = await withWaitingRollout("~/release.safe");
     expect((await rig.cli("status")).out).toMatch(
@@ -67,7 +67,7 @@ describe("a waiting rollout", { timeout: 60_000 }, () => {
   });
 });
 
-describe("module set", { timeout: 60_000 }, () => {
+describe("module set", () => {
   test("names the difference, ignores a repeated default, and restarts on request", async () => {
     await using rig = await FleetRig.start();
     const site = await rig.agents.addSite("acme", "vip=10.0.0.50");
@@ -145,7 +145,7 @@ describe("module set", { timeout: 60_000 }, () => {
   );
 });
 
-describe("a replicated path", { timeout: 60_000 }, () => {
+describe("a replicated path", () => {
   test("is dropped by an older file only with a confirmation", async () => {
     await using rig = await withCluster();
     rig.save("shop/conf/userconfig.xml", mirrorOf("/srv/shop"));
@@ -257,7 +257,7 @@ describe("a replicated path", { timeout: 60_000 }, () => {
   });
 });
 
-test("a module of several pieces is installed whole", { timeout: 120_000 }, async () => {
+test("a module of several pieces is installed whole", async () => {
   await using rig = await withCluster();
   const content = randomBytes(7.5 * 1_048_576);
   rig.save("big/conf/userconfig.xml", mirrorOf("/srv/big"));

@@ -19,7 +19,7 @@ const LINUX_UNIT_TESTS = [
 
 export function lackOf({ stage, file }: Job, machine: Machine): "Linux" | "root" | null {
   if (machine.isLinux) return stage.needsRoot && !machine.isPrivileged ? "root" : null;
-  if (stage.name === "unit")
+  if (["unit", "integration"].includes(stage.name))
     return LINUX_UNIT_TESTS.some((glob) => matchesGlob(file, glob)) ? "Linux" : null;
   return ["check", "sim"].includes(stage.name) ? null : "Linux";
 }

@@ -29,12 +29,22 @@ const AGENT = [
   "node-agent/storage/{engine,process,restore,scratch}/*.test.ts",
   "node-agent/storage/{offline-changes/repair,repair/repair,resync/resync,verify/comparison}.test.ts",
   "node-agent/{storage/fuse/mounting,tasks/units/{accounts/account-ids,standby/install-entries}}.test.ts",
-  "node-agent/tasks/{backup/*,machine/adoption/image-passes,units/standby/module-jobs}.test.ts",
-  "node-agent/modules/{machine/flusher,machine/network/machine-network,machine/standalone/run,mirror/data/data-gate}.test.ts",
+  "node-agent/tasks/{backup/*,machine/adoption/{copy-back,image-passes},units/standby/module-jobs}.test.ts",
+  "node-agent/modules/{machine/{flusher,network/machine-network,runtime/runtime,standalone/run},mirror/data/data-gate}.test.ts",
   "node-agent/modules/lifecycle/application{,-evidence,-processes}.test.ts",
   "node-agent/{cluster/checks/port-check,guard/guard,platform/compiled-code/compiled-code}.test.ts",
-  "{command/safekit/safekit,functions/local}.test.ts",
+  "{command/safekit/safekit,functions/local,packaging/client}.test.ts",
   "test/{cloud-address,flush-settings,foreign-paths,script-links,template-values}.test.ts",
+];
+/** Tests beside the source that compute for ten seconds or more on a slow machine, mostly whole commands and jobs. */
+const INTEGRATION = [
+  "command/{every-option,apply/{apply,drift,guide},cloud/{create-cluster,address/public/plan-public},job/fleet-jobs}.test.ts",
+  "command/module/{authoring-commands,change-paths,discovered-values,interleaved-changes,module-change}.test.ts",
+  "functions/api/{role-matrix,shares,viewer-secrets}.test.ts",
+  "functions/operations/{alerts/fleet-alerts,drafts/drafts,jobs/jobs}.test.ts",
+  "functions/operations/jobs/kinds/{protect/protect,upgrade/{install-template,upgrade}}.test.ts",
+  "node-agent/storage/{resync/delta,stream/hostile-stream}.test.ts",
+  "model/backup/timeline.test.ts",
 ];
 /** They load the CDK, which would stay in the memory of a shared worker. */
 const SYNTHESIS = ["infra/control-plane-stack.test.ts", "infra/cluster/*.test.ts"];
@@ -64,13 +74,19 @@ export const STAGES: readonly Stage[] = [
   stage("unit", 1, {
     suite: "quick",
     include: UNIT,
-    exclude: [...AGENT, ...SYNTHESIS],
+    exclude: [...AGENT, ...INTEGRATION, ...SYNTHESIS],
     needsRoot: false,
     backgroundWorkers: Math.max(2, availableParallelism() - 1),
     scalesWithRounds: true,
   }),
   stage("smoke", 2, { suite: "quick", include: SMOKE, needsRoot: false }),
-  // Its clock is virtual, so the limit only ends a hang. At a low priority, it gets a tenth of a core.
+  // In these two stages, the limit only ends a hang. At a low priority, they get a tenth of a core.
+  stage("integration", 10, {
+    include: INTEGRATION,
+    needsRoot: false,
+    backgroundWorkers: 2,
+    scalesWithRounds: true,
+  }),
   stage("sim", 10, {
     include: ["test/simulation/**/*.test.ts"],
     needsRoot: false,

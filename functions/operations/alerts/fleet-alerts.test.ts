@@ -87,7 +87,7 @@ test("2,000 silent clusters make one text, and a webhook gets every alert", asyn
   for (const index of [0, 1, 2]) await putReports(cp, clusterName(index), "PRIM", "SECOND");
   for (const seconds of [0, 10]) await after(seconds);
   expect(chat.requests[1]?.body).toContain("[RESOLVED] 3 clusters: shop is Protected");
-}, 120_000);
+});
 
 test("the fleet gets a cluster's open alert and its recovery, whatever happens to the cluster's channels", async ({
   onTestFinished,
