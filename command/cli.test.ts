@@ -70,7 +70,7 @@ describe("first steps, in sequence", () => {
   test("status of an empty cluster suggests installing a module", async () => {
     const { status, out } = await cli(["status"]);
     expect(status).toBe(0);
-    expect(out).toContain("No modules. Install one: mirrorfarm module install FILE.safe");
+    expect(out).toContain("No modules. Run mirrorfarm protect, or mirrorfarm module install FILE");
   });
 
   test("validate works offline and reports the position of an error", async () => {

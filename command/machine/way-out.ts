@@ -1,6 +1,7 @@
 /** Reports how an uninstalled machine runs without Mirrorfarm. */
 import { statusApi } from "#model/contract/routes/status.ts";
 import {
+  AGAIN_TEXT,
   removalEventsQuery,
   UNIT_EVENT_MS_MAX,
   type UninstalledMachine,
@@ -14,13 +15,14 @@ import { plain } from "../shared/terminal.ts";
 const POLL_MS = 300;
 const LABEL_CHARS = 11;
 
-const render = ({ warnings = [], text, unit, commands }: WayOut): string =>
+const render = ({ warnings = [], text, unit, commands, again }: WayOut): string =>
   [
     ...warnings.map((warning) => `warning: ${warning}`),
     text,
     ...[...(unit === undefined ? [] : [{ label: "unit", line: unit }]), ...commands].map(
       ({ label, line }) => `  ${label?.padEnd(LABEL_CHARS) ?? ""}${line}`,
     ),
+    ...(again === undefined ? [] : [AGAIN_TEXT, `  ${again}`]),
   ]
     .map((line) => plain(line))
     .join("\n");

@@ -4,7 +4,7 @@ import { sessionApi } from "#model/contract/routes/session.ts";
 import type { ModuleView } from "#model/contract/status/snapshot.ts";
 import { hasMachineRuntime } from "#model/machine/machine-status.ts";
 import { formerAddressLoss } from "#model/machine/standalone/standalone-unit.ts";
-import { uninstalledMachine } from "#model/machine/standalone/way-out.ts";
+import { type UninstalledMachine, uninstalledMachine } from "#model/machine/standalone/way-out.ts";
 import { hostNameLoss } from "#model/module/host-name-loss.ts";
 import { runningSecondary, SECONDARY_STOP_MS_MAX } from "#model/module/uninstall.ts";
 import type { LoadedModule } from "#model/module-file/load-module.ts";
@@ -39,13 +39,14 @@ export async function removeModule(
   const isMachine = uninstalledMachine(view, null) !== null;
   const expectsUnit = isMachine && leavesUnit && (await mayLeaveUnit(session, view.id));
   const lastSeq = expectsUnit ? (await session.api().snapshot()).lastSeq : null;
+  const values = expectsUnit ? await statedValues(session.api(), view) : null;
   const query = leavesUnit ? {} : ({ leaveUnit: "false" } as const);
   await session.api().call(moduleApi.remove, { m: view.id, query });
   await waitForNodes(session, view.id).catch(warn);
   const primary = view.witness?.primary;
   if (primary == null) return;
   terminal.err(`${primary} was the last primary: use its copy of the data`);
-  const machine = uninstalledMachine(view, lastSeq);
+  const machine = uninstalledMachine(view, lastSeq, values);
   if (machine !== null) {
     if (leavesUnit) await wayOutNote(session, machine).then((note) => terminal.err(note), warn);
     return;
@@ -57,6 +58,15 @@ export async function removeModule(
 async function mayLeaveUnit(session: Session, id: string): Promise<boolean> {
   const module = await readModule(session.api(), id);
   return module === null || hasMachineRuntime(module.config);
+}
+
+/** Null for a module that cannot be read, which must still be removable. */
+function statedValues(api: Api, view: ModuleView): Promise<UninstalledMachine["values"]> {
+  const version = view.versions?.active ?? view.configuration.version;
+  return api.call(moduleApi.source, { m: view.id, query: { version } }).then(
+    ({ values }) => values,
+    () => null,
+  );
 }
 
 export const retiredNote = (moduleId: string, nodeId: string): string =>

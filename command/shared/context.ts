@@ -95,7 +95,7 @@ function fromFile(path: string, cluster: string | null): Context {
     text = readFileSync(path, "utf8");
   } catch {
     const remedy =
-      "run mirrorfarm login URL, or set MIRRORFARM_URL and MIRRORFARM_SECRET; on the server itself, use sudo; to create one in AWS, run mirrorfarm deploy";
+      "run mirrorfarm login URL, or set MIRRORFARM_URL and MIRRORFARM_SECRET; on the server itself, use sudo; on a node, status, doctor and logs take --local; to create one in AWS, run mirrorfarm deploy";
     throw new CliError(EXIT.notAllowed, "no control plane is configured", remedy);
   }
   const context = ContextFile.safeParse(parseJson(text));

@@ -163,9 +163,8 @@ export function renderStatus(snapshot: ClusterSnapshot, isBrief = false): string
     lines.push(toned("warning", line));
   if (modules.length === 0) {
     if (nodes.some(({ usage }) => usage !== undefined)) lines.push("", usageTable(nodes));
-    return [...lines, "", "No modules. Install one: mirrorfarm module install FILE.safe"].join(
-      "\n",
-    );
+    const advice = "No modules. Run mirrorfarm protect, or mirrorfarm module install FILE.safe";
+    return [...lines, "", advice].join("\n");
   }
   const rows = modules.map((module) => moduleRow(module, nowMs));
   lines.push("", table(["MODULE", "HEALTH", "SINCE", "ADDRESS", "REASON"], rows));

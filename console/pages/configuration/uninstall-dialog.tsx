@@ -34,7 +34,8 @@ export function UninstallDialog(props: UninstallDialogProps): ReactNode {
   );
   const [leavesUnit, setLeavesUnit] = useState(true);
   const offersUnit = mayLeaveUnit(source);
-  const machine = uninstalledMachine(module, offersUnit && leavesUnit ? (state?.seq ?? 0) : null);
+  const lastSeq = offersUnit && leavesUnit ? (state?.seq ?? 0) : null;
+  const machine = uninstalledMachine(module, lastSeq, source?.values);
   const warnings = uninstallWarnings(module, source, state?.cluster.settings.nodes ?? []);
   const query = leavesUnit ? {} : ({ leaveUnit: "false" } as const);
   const command = leavesUnit

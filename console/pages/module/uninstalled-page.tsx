@@ -10,6 +10,7 @@ import { type ReactNode, useEffect, useState } from "react";
 import { Navigate, useLocation } from "react-router";
 import { statusApi } from "#model/contract/routes/status.ts";
 import {
+  AGAIN_TEXT,
   removalEventsQuery,
   UNIT_EVENT_MS_MAX,
   UninstalledMachine,
@@ -70,7 +71,7 @@ function useSettled(found: WayOut | null): WayOut | null {
   return isProvisional && !hasWaited ? null : found;
 }
 
-function Instructions({ warnings, text, unit, commands }: WayOut): ReactNode {
+function Instructions({ warnings, text, unit, commands, again }: WayOut): ReactNode {
   return (
     <SpaceBetween size="s">
       {byPosition(warnings, (warning) => (
@@ -84,6 +85,11 @@ function Instructions({ warnings, text, unit, commands }: WayOut): ReactNode {
           <CommandLine line={line} />
         </div>
       ))}
+      {again !== undefined && (
+        <div className="any-text">
+          {AGAIN_TEXT} <CommandLine line={again} />
+        </div>
+      )}
     </SpaceBetween>
   );
 }

@@ -17,6 +17,8 @@ export const UninstalledMachine = z.object({
   lastSeq: z.nullable(Count),
   /** A node refuses the module while the unit of an earlier uninstall is enabled there. */
   wasInstalled: z.boolean(),
+  /** The module's stated values, which the uninstall deletes. Null if they could not be read. */
+  values: z.nullable(z.record(z.string(), z.string())),
 });
 export type UninstalledMachine = z.infer<typeof UninstalledMachine>;
 
@@ -26,6 +28,8 @@ export interface WayOut {
   readonly unit?: string;
   /** To run on the node. A single command has no label. */
   readonly commands: readonly { readonly label?: string; readonly line: string }[];
+  /** The command that protects the machine again, once the unit is disabled. */
+  readonly again?: string | undefined;
   readonly warnings?: readonly string[];
   /** A late event may still report a unit. */
   readonly isProvisional?: boolean;
@@ -35,12 +39,13 @@ export interface WayOut {
 export function uninstalledMachine(
   { id, nodes, witness }: ModuleView,
   lastSeq: number | null,
+  values: UninstalledMachine["values"] = null,
 ): UninstalledMachine | null {
   const image = nodes.find(({ report }) => report?.machine)?.report?.machine?.image;
   const primary = witness?.primary;
   if (image === undefined || primary == null) return null;
   const wasInstalled = nodes.some(({ nodeId, report }) => nodeId === primary && report);
-  return { moduleId: id, primary, image, lastSeq, wasInstalled };
+  return { moduleId: id, primary, image, lastSeq, wasInstalled, values };
 }
 
 /** Selects the events that `wayOut` needs. */
@@ -53,7 +58,18 @@ function byHand(image: string, introduction = ""): WayOut {
   return { text, commands: [{ line }] };
 }
 
-function byUnit(moduleId: string, text: string): WayOut {
+/** `source` and `size` only describe a new disk. */
+function protectAgain({ moduleId, primary, values }: UninstalledMachine): string | undefined {
+  if (values === null) return undefined;
+  const options = Object.entries(values)
+    .filter(([name]) => !["source", "size"].includes(name))
+    .toSorted(([a], [b]) => (a < b ? -1 : 1))
+    .map(([name, value]) => ` --set ${shellWord(`${name}=${value}`)}`);
+  return `mirrorfarm module create ${moduleId} --template machine${options.join("")} --data-from ${primary}`;
+}
+
+function byUnit(machine: UninstalledMachine, text: string): WayOut {
+  const { moduleId } = machine;
   const { unit, unitPath, folder } = standaloneOf(moduleId);
   return {
     text,
@@ -62,15 +78,19 @@ function byUnit(moduleId: string, text: string): WayOut {
       { label: "start now", line: `systemctl start ${unit}` },
       { label: "disable", line: `systemctl disable --now ${unit}` },
     ],
+    again: protectAgain(machine),
   };
 }
 
+export const AGAIN_TEXT = "Keep this command, which protects it again once the unit is disabled:";
+
 /** Only the node knows whether it has left a unit, and reports that in an event. */
 export function wayOut(
-  { moduleId, primary, image, lastSeq, wasInstalled }: UninstalledMachine,
+  machine: UninstalledMachine,
   nodes: readonly Pick<NodeView, "id" | "modules">[],
   events: readonly Pick<EventRecord, "nodeId" | "severity" | "text" | "data">[],
 ): WayOut {
+  const { moduleId, primary, image, lastSeq, wasInstalled } = machine;
   if (!wasInstalled) {
     const text = `${primary} had not installed ${moduleId}, so its disk and any unit of an earlier uninstall are unchanged.`;
     return { text, commands: [] };
@@ -79,14 +99,14 @@ export function wayOut(
   const { nodeId, data } = events.find((event) => event.data?.["unit"] !== undefined) ?? {};
   if (nodes.some(({ id, modules }) => id === primary && modules?.includes(moduleId)))
     return byUnit(
-      moduleId,
+      machine,
       `Once ${primary} has uninstalled ${moduleId}, it enables a unit that starts the machine at each boot. Keep Mirrorfarm there until then.`,
     );
   if (data?.["isKept"] === true)
-    return byUnit(moduleId, `${nodeId} keeps the unit of the earlier uninstall, unchanged.`);
+    return byUnit(machine, `${nodeId} keeps the unit of the earlier uninstall, unchanged.`);
   if (nodeId !== undefined)
     return byUnit(
-      moduleId,
+      machine,
       `The machine is stopped. From now on, ${nodeId} starts it at each boot, without Mirrorfarm.`,
     );
   const warnings = events.filter(({ severity }) => severity === "E").map(({ text }) => text);

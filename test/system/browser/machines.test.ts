@@ -232,6 +232,7 @@ describe.skipIf(!HAS_CHROMIUM)(`machines${SKIP_NOTE}`, () => {
     await page.reload();
     await visibleText(page, "From now on, node1 starts it at each boot").waitFor();
     await visibleText(page, "systemctl start standalone-shop.service").waitFor();
+    await visibleText(page, /^mirrorfarm module create shop .* --data-from node1$/).waitFor();
     await check(page, "way out");
   });
 

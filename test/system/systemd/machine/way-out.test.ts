@@ -19,6 +19,7 @@ const root = await debianRoot(12, "minimal");
 const site = useSite({ root, diskMiB: 4096, commandMsMax: 400_000 });
 const box = new TestMachine(site, "box", "10.77.0.51");
 const shop = new TestMachine(site, "shop", "10.77.0.50");
+const CREATE = `module create box --template machine --set link=routed --set ports=8080 --set vip=${box.address}`;
 
 beforeAll(() => prepareNodes(site, root), 300_000);
 
@@ -36,9 +37,9 @@ test("after a failover, only the new primary gets the unit, although the old one
   await box.create(`--set vip=${box.address} --set link=routed`);
   await site.powerOff("node1");
   await eventually(() => box.order("after-the-failover")).toBe(CLIENT);
-  expect(await uninstall("box")).toMatch(
-    /node2 was the last primary.*systemctl start standalone-box/s,
-  );
+  const output = await uninstall("box");
+  expect(output).toMatch(/node2 was the last primary.*systemctl start standalone-box/s);
+  expect(output).toContain(`mirrorfarm ${CREATE} --data-from node2`);
   await site.boot("node1");
   await eventually(() => site.journal("node1")).toContain("box is uninstalled");
   expect(await enabled("box")).toEqual(["", "enabled"]);
@@ -47,9 +48,8 @@ test("after a failover, only the new primary gets the unit, although the old one
 });
 
 test("a new module starts on neither node until the unit is disabled, and then replaces it", async () => {
-  const create = `module create box --template machine --set vip=${box.address} --set ports=8080`;
   await site.on("node2", "systemctl stop standalone-box");
-  const refused = await site.tryCli(`${create} --data-from node1`);
+  const refused = await site.tryCli(`${CREATE} --data-from node1`);
   expect([refused.code, (refused.stdout + refused.stderr).replace(/\s+/g, " ")]).toEqual([
     1,
     expect.stringContaining("systemctl disable --now standalone-box.service"),
@@ -57,7 +57,7 @@ test("a new module starts on neither node until the unit is disabled, and then r
   expect(await box.order("")).toBe("");
   expect(await uninstall("box")).toContain("any unit of an earlier uninstall are unchanged");
   await site.on("node2", "systemctl disable --now standalone-box");
-  const outdated = await site.tryCli(`${create} --data-from node1`);
+  const outdated = await site.tryCli(`${CREATE} --data-from node1`);
   expect([outdated.code, (outdated.stdout + outdated.stderr).replace(/\s+/g, " ")]).toEqual([
     4,
     expect.stringContaining("node2 has the machine's newest data"),
@@ -65,7 +65,7 @@ test("a new module starts on neither node until the unit is disabled, and then r
   await site.on("node2", "systemctl restart mirrorfarm; sleep 10");
   expect(await box.order("")).toBe("");
   expect(await uninstall("box")).toContain("node2 keeps the unit of the earlier uninstall");
-  await site.cli(`${create} --data-from node2`);
+  await site.cli(`${CREATE} --data-from node2`);
   expect(await box.run("tail -n 1 /srv/orders")).toBe("standalone");
   expect(await site.on("node2", "find /etc -path '*standalone*box*'")).toBe("");
   expect(await site.cli("module start box --data-from node1 2>&1")).toContain("had no effect");
@@ -102,6 +102,9 @@ test("after the purge and a reboot, the machine has its addresses, SSH and firew
   expect(before).toMatch(/ssh-ed25519 \S+\n02:/);
   const output = await new Guide(site, "machine").follow("Run the machine without Mirrorfarm");
   expect(output).toContain("/etc/systemd/system/standalone-shop.service");
+  expect(output).toMatch(
+    /create shop --template machine --set address=10.77.0.11.*ports=\S*8080.* --data-from node1/,
+  );
   await eventually(() => shop.order("before-the-purge")).toBe(CLIENT);
   expect(await enabled("shop")).toEqual(["enabled", ""]);
   const bootId = await inside(BOOT_ID);
