@@ -28,7 +28,7 @@ export interface WayOut {
   readonly unit?: string;
   /** To run on the node. A single command has no label. */
   readonly commands: readonly { readonly label?: string; readonly line: string }[];
-  /** The command that protects the machine again, once the unit is disabled. */
+  /** The command that protects the machine again, once the unit is stopped and disabled. */
   readonly again?: string | undefined;
   readonly warnings?: readonly string[];
   /** A late event may still report a unit. */
@@ -82,7 +82,8 @@ function byUnit(machine: UninstalledMachine, text: string): WayOut {
   };
 }
 
-export const AGAIN_TEXT = "Keep this command, which protects it again once the unit is disabled:";
+export const AGAIN_TEXT =
+  "Keep this command, which protects it again once the unit is stopped and disabled:";
 
 /** Only the node knows whether it has left a unit, and reports that in an event. */
 export function wayOut(
