@@ -19,7 +19,7 @@ const root = await debianRoot(12, "minimal");
 const site = useSite({ root, diskMiB: 4096, commandMsMax: 400_000 });
 const box = new TestMachine(site, "box", "10.77.0.51");
 const shop = new TestMachine(site, "shop", "10.77.0.50");
-const CREATE = `module create box --template machine --set link=routed --set ports=8080 --set vip=${box.address}`;
+const CREATE = `module create box --template machine --set link=routed --set ports=8080 --set probe_switchover=on --set rehearsal=on --set vip=${box.address}`;
 
 beforeAll(() => prepareNodes(site, root), 300_000);
 
