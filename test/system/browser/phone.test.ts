@@ -69,7 +69,8 @@ describe.skipIf(!HAS_CHROMIUM)(`on a phone${SKIP_NOTE}`, () => {
     for (const module of fake.snapshot.modules) {
       fake.change(JSON.parse(JSON.stringify(module).replaceAll("node1", LONG_NAME)));
     }
-    fake.emit("ALONE reached", { nodeId: LONG_NAME });
+    const data = { from: "PRIM", to: "ALONE", ready: "Ready" };
+    fake.emit("ALONE reached", { nodeId: LONG_NAME, data });
     const { page } = await openPage({ width: WIDTH });
     await page.goto(`${url}/c/prod`);
     await expectWhole(page, `${LONG_NAME} is primary, without a secondary.`);
