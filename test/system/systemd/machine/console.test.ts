@@ -9,6 +9,7 @@ import { ADDRESS, OldServer, SERVER, WITH_SERVER } from "./old-server.ts";
 import { TestMachine } from "./test-machine.ts";
 
 const MODULE = "/c/prod/modules/box";
+const READ_MAC = "cat /sys/class/net/eth0/address";
 
 describe.skipIf(!HAS_CHROMIUM)(`a machine in the console${SKIP_NOTE}`, () => {
   const site = useSite(WITH_SERVER, async (one) => {
@@ -66,7 +67,8 @@ describe.skipIf(!HAS_CHROMIUM)(`a machine in the console${SKIP_NOTE}`, () => {
     await visibleText(page, "release 2 is delivered").waitFor();
   });
 
-  test("after the uninstall, the page's command starts the machine with all its orders", async () => {
+  test("after the uninstall, the page's commands start the machine with all its orders, and protect it again", async () => {
+    const mac = await box.run(READ_MAC);
     const page = await openConsole(site, MODULE);
     await page.getByRole("tab", { name: "Configuration" }).click();
     await click(page, "Uninstall module");
@@ -82,5 +84,8 @@ describe.skipIf(!HAS_CHROMIUM)(`a machine in the console${SKIP_NOTE}`, () => {
       (await site.on("node1", `nsenter -at ${pid} cat /srv/orders`)).split("\n"),
     );
     expect(orders.filter((order) => !stored.has(order))).toEqual([]);
+    await site.on("node1", await visibleText(page, /^systemctl disable /).innerText());
+    await site.on("control", await visibleText(page, /^mirrorfarm module create /).innerText());
+    expect(await box.run(READ_MAC)).toBe(mac);
   });
 });

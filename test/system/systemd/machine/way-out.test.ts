@@ -100,11 +100,15 @@ test("after the purge and a reboot, the machine has its addresses, SSH and firew
   const identity = `ssh-keyscan -t ed25519 ${shop.address} 2>/dev/null; ip neighbour show ${shop.address} | cut -d' ' -f5`;
   const before = await site.on("client", identity);
   expect(before).toMatch(/ssh-ed25519 \S+\n02:/);
-  const output = await new Guide(site, "machine").follow("Run the machine without Mirrorfarm");
+  const leave = () => new Guide(site, "machine").follow("Run the machine without Mirrorfarm");
+  const again = /^ +(mirrorfarm module create .*)/m.exec(await leave())?.[1] ?? "";
+  expect(again).toMatch(/--set ports=\S*8080/);
+  await site.on("node1", "systemctl disable --now standalone-shop");
+  await site.on("control", again);
+  await shop.primary();
+  await eventually(() => shop.order("", "client", FORMER)).toBe(CLIENT);
+  const output = await leave();
   expect(output).toContain("/etc/systemd/system/standalone-shop.service");
-  expect(output).toMatch(
-    /create shop --template machine --set address=10.77.0.11.*ports=\S*8080.* --data-from node1/,
-  );
   await eventually(() => shop.order("before-the-purge")).toBe(CLIENT);
   expect(await enabled("shop")).toEqual(["enabled", ""]);
   const bootId = await inside(BOOT_ID);
@@ -123,7 +127,7 @@ test("after the purge and a reboot, the machine has its addresses, SSH and firew
   expect(await site.on("node1", "systemctl is-active orders || true")).toBe("inactive");
   expect(await inside("cat /srv/stopped")).toBe(bootId);
   await eventually(() => box.order("")).toBe(CLIENT);
-}, 600_000);
+}, 900_000);
 
 test("the former address survives a restart of the node's firewall", async () => {
   await site.on("node1", "systemctl restart nftables");
