@@ -21,12 +21,13 @@ const TESTS = [
   "node-agent/storage/transport/acceptor.test.ts",
   "node-agent/storage/fuse/{blocking-pool,server/server}.test.ts",
 ];
-/** QEMU 7.2 implements neither openat2(2) nor io_setup(2), and its Node cannot start another one. */
+/** QEMU 7.2 lacks openat2(2), io_setup(2) and sock_diag(7), and its Node cannot start another one. */
 const NOT_EMULATED = [
   "a path beneath a directory",
   "runs many flushes at once",
   "refuses jobs when it is full",
   "a larger write returns",
+  "lists more listeners",
 ];
 
 test.skipIf(!existsSync(QEMU))("system calls work on arm64 (needs qemu-user)", async () => {
