@@ -26,6 +26,7 @@ export type AgentClient = Pick<
   ControlPlaneClient,
   | "configuration"
   | "archive"
+  | "ask"
   | "commands"
   | "acknowledge"
   | "answerQuery"

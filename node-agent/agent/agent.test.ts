@@ -63,6 +63,12 @@ class ControlPlane {
         const answer = { serverTimeMs: 0, configurationVersion: 1, commandsWaiting: 0 };
         return ok({ ...answer, nextReportMs: 60_000 });
       },
+      ask: async () => ({
+        kind: "unknown",
+        detail: "offline",
+        needsOperator: false,
+        isRejected: false,
+      }),
       clockOffset: null,
       hasSecondRegion: false,
       close: () => undefined,

@@ -29,7 +29,7 @@ export type SwitcherOptions = {
   readonly nodeId: NodeId;
   readonly store: ModuleStore;
   readonly scripts: ConfigurationScripts;
-  readonly client: Pick<ControlPlaneClient, "archive">;
+  readonly client: Pick<ControlPlaneClient, "archive" | "ask">;
   readonly hosted: Map<ModuleId, HostedModule>;
   readonly problems: ProblemList;
   readonly signal: AbortSignal;
@@ -277,10 +277,10 @@ export class VersionSwitcher {
 
   /** A failure must not keep the new version from starting. */
   async #retireDropped({ config }: InstalledModule, next: InstalledModule): Promise<void> {
-    const { store, nodeId, emit } = this.#options;
+    const { store, client, nodeId, emit, retireDropped } = this.#options;
     const kind = "configurationChanged";
     try {
-      for (const text of (await this.#options.retireDropped?.(store, nodeId, config, next)) ?? [])
+      for (const text of (await retireDropped?.(store, client, nodeId, config, next)) ?? [])
         emit(next.moduleId, { kind, severity: "S", text });
     } catch (error) {
       const text = `cannot block the units that this version drops: ${describeError(error)}; disable them on this node`;

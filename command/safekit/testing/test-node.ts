@@ -161,6 +161,12 @@ export class TestNode {
       acknowledge: async () => OFFLINE,
       answerQuery: async () => OFFLINE,
       report: async () => OFFLINE,
+      ask: async () => ({
+        kind: "unknown",
+        detail: "offline",
+        needsOperator: false,
+        isRejected: false,
+      }),
       clockOffset: null,
       hasSecondRegion: false,
       close: () => undefined,

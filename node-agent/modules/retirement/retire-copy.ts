@@ -2,6 +2,7 @@
  * Retires this node's copy when a module or the package is removed. The agent does this, and not
  * `deconfig`, because an installed module keeps the scripts that it was created with.
  */
+import { randomUUID } from "node:crypto";
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { NodeConfiguration } from "#model/contract/cluster/configuration.ts";
@@ -12,6 +13,7 @@ import { settingOf } from "#model/module/variables.ts";
 import type { ModuleId, NodeId } from "#model/shared/ids.ts";
 import { type RemovalFacts, retiredPath, whyRetired } from "#model/states/retirement.ts";
 import { type InstalledModule, ModuleStore } from "../../cluster/configuration/module-store.ts";
+import type { ControlPlaneClient } from "../../cluster/control-plane/client.ts";
 import { loadIdentity } from "../../cluster/identity/identity-store.ts";
 import { QuorumStore } from "../../cluster/identity/quorum-store.ts";
 import { host } from "../../platform/host.ts";
@@ -32,6 +34,7 @@ const NAMED_UNITS_MAX = 5;
 const OUTDATED_FILE = "the last writes to a mounted file could not be copied back from its store";
 
 type Removals = Pick<NodeConfiguration, "elsewhere" | "lastPrimaries">;
+type Witness = Pick<ControlPlaneClient, "ask">;
 
 function factsOf(
   store: ModuleStore,
@@ -157,9 +160,23 @@ export async function retireCopy(
   return [notice, ...notices];
 }
 
+/** After a stop both copies are current, so only the witness knows whether the peer has served since. */
+async function recordedPrimary(
+  witness: Witness,
+  nodeId: NodeId,
+  moduleId: ModuleId,
+): Promise<NonNullable<Removals["lastPrimaries"]>> {
+  const head = { id: randomUUID(), nodeId, moduleId, storeId: null, version: 0 };
+  const outcome = await witness.ask({ ...head, kind: "read", pairDecision: null });
+  const record = outcome.kind === "answered" ? outcome.answer.record : null;
+  if (record === null || record.primary === null || record.isRecovering) return [];
+  return [{ moduleId, epoch: record.epoch, primary: record.primary }];
+}
+
 /** A version that drops units and directories uninstalls that part. Call it before its `prestart`. */
 export async function retireDropped(
   store: ModuleStore,
+  witness: Witness,
   nodeId: NodeId,
   previous: ModuleConfig,
   { moduleId, config }: InstalledModule,
@@ -170,7 +187,8 @@ export async function retireDropped(
   // Without this list, the new scripts may start any unit.
   const services = settingOf(config, "SERVICES");
   if (directories.length === 0 || services.length === 0) return [];
-  const reason = reasonFor(store, nodeId, moduleId, true, {});
+  const lastPrimaries = await recordedPrimary(witness, nodeId, moduleId);
+  const reason = reasonFor(store, nodeId, moduleId, true, { lastPrimaries });
   if (reason === null) return [];
   const retired = new RetiredUnits();
   const claimed = retired.claims("serving", moduleId).map(({ unit }) => unit);
