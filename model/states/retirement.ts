@@ -1,5 +1,7 @@
 /** Decides whether a node that gives up a module may still run its application as a plain service. */
-import type { DurableState } from "../quorum/durable-state.ts";
+import { type DurableState, hasOpenVote } from "../quorum/durable-state.ts";
+import type { WitnessRecord } from "../quorum/record.ts";
+import { isBelow, type Watermarks, watermarkOf } from "../quorum/watermarks.ts";
 import type { Epoch, ModuleId, NodeId } from "../shared/ids.ts";
 
 export type RemovalFacts = {
@@ -46,4 +48,27 @@ export function whyRetired(facts: RemovalFacts): string | null {
   // A replaced or cloned machine gets no vote, and so never serves again.
   const hasNotResumed = durable.mayBeOld || durable.bootId !== facts.bootId;
   return durable.isStartWanted && hasNotResumed ? "another machine may have taken over" : null;
+}
+
+/**
+ * A stop of the whole module leaves the peer able to take over. The last primary may end that, and
+ * so keep the service, unless it has offered the role to the peer or has not run since its boot.
+ */
+export function mayExcludePeer(durable: DurableState, bootId: string): boolean {
+  const isStopped = !durable.isStartWanted && durable.isStoppedCleanly && durable.bootId === bootId;
+  const keepsRole = durable.released === null && !hasOpenVote(durable);
+  const isCurrent = durable.primary === durable.nodeId && !durable.outdated;
+  return isStopped && keepsRole && isCurrent && durable.inSync.length > 1;
+}
+
+/** The witness knows of no later primary, and of no write that this node's disk has forgotten. */
+export function isLastPrimary(
+  { nodeId, epoch, historyId }: DurableState,
+  watermarks: Watermarks,
+  record: WitnessRecord,
+): boolean {
+  const markOf = (marks?: Watermarks) => watermarkOf(marks, historyId, nodeId);
+  const isSame = record.epoch === epoch && record.historyId === historyId;
+  const isRestored = isBelow(markOf(watermarks), markOf(record.watermarks));
+  return isSame && record.primary === nodeId && !isRestored;
 }

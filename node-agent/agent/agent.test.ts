@@ -95,7 +95,7 @@ afterEach(async () => {
   node.remove();
 });
 
-async function start(): Promise<Agent> {
+async function start(parts: Partial<AgentParts> = {}): Promise<Agent> {
   const { directory, ports, nowMs } = node;
   agent = new Agent({
     nodeId: "node1",
@@ -115,6 +115,7 @@ async function start(): Promise<Agent> {
     // Retries come after a hundredth of their delay.
     random: () => -0.49,
     log: (text) => lines.push(text),
+    ...parts,
   });
   await agent.start();
   return agent;
@@ -261,6 +262,21 @@ describe("following the configuration", () => {
         { timeout: 15_000 },
       )
       .toBe(2);
+  });
+
+  test("an agent that dies while it retires dropped units has not installed the version", async () => {
+    const versions: (number | undefined)[] = [];
+    await start({
+      async retireDropped(store) {
+        versions.push((await store.read("shop"))?.version);
+        return [];
+      },
+    });
+    configure(1, [await upload(1)]);
+    await expectLog("shop running module version 1");
+    configure(2, [await upload(2)]);
+    await expectLog("shop running module version 2");
+    expect(versions).toEqual([1]);
   });
 
   test("a version that the nodes take in turn waits for this node's turn, and replicates meanwhile", async () => {

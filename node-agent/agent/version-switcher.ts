@@ -265,27 +265,27 @@ export class VersionSwitcher {
     if (!configuration.started?.includes(entry.id)) store.markIfNew(entry.id);
     else if (entry.mode === "farm" && !store.isInstalled(entry.id))
       joinRunningFarm(store.folder(entry.id));
-    const previous = await store.read(entry.id);
-    const installed = await store.install(entry, archive, configuration.cluster.timers);
+    const { timers } = configuration.cluster;
+    const installed = await store.install(entry, archive, timers, (previous, next) =>
+      this.#changeUnits(previous, next),
+    );
     this.#staged.delete(entry.id);
     if (!installed.ok) return this.#fail(entry, installed.error);
-    if (previous !== null) await this.#retireDropped(previous, installed.value);
-    if (previous !== null && previous.recordFirstStart === undefined)
-      await this.#options.stopAddedUnits?.(previous.config, installed.value.config);
     return await this.#open(configuration, entry, installed.value);
   }
 
-  /** A failure must not keep the new version from starting. */
-  async #retireDropped({ config }: InstalledModule, next: InstalledModule): Promise<void> {
-    const { store, client, nodeId, emit, retireDropped } = this.#options;
+  /** A failed retirement must not keep the new version from starting. */
+  async #changeUnits(previous: InstalledModule, next: InstalledModule["config"]): Promise<void> {
+    const { store, client, nodeId, emit, retireDropped, stopAddedUnits } = this.#options;
     const kind = "configurationChanged";
     try {
-      for (const text of (await retireDropped?.(store, client, nodeId, config, next)) ?? [])
-        emit(next.moduleId, { kind, severity: "S", text });
+      for (const text of (await retireDropped?.(store, client, nodeId, previous, next)) ?? [])
+        emit(previous.moduleId, { kind, severity: "S", text });
     } catch (error) {
       const text = `cannot block the units that this version drops: ${describeError(error)}; disable them on this node`;
-      emit(next.moduleId, { kind, severity: "E", text });
+      emit(previous.moduleId, { kind, severity: "E", text });
     }
+    if (previous.recordFirstStart === undefined) await stopAddedUnits?.(previous.config, next);
   }
 
   #fail({ id: moduleId, version, uploadedAtMs }: ModuleEntry, cause: string): false {

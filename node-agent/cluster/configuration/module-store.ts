@@ -125,16 +125,21 @@ export class ModuleStore {
     return err(`${reference.id}: the archive does not match the configured checksum`);
   }
 
-  /** Validates, unpacks and activates a version. An invalid archive changes nothing. */
+  /**
+   * Validates, unpacks and activates a version. An invalid archive changes nothing. `replace` runs
+   * while the previous version is still the active one, so that a crash repeats it.
+   */
   async install(
     reference: ArchiveReference,
     archive: Uint8Array,
     timers: TimerProfile,
+    replace?: (previous: InstalledModule, next: InstalledModule["config"]) => Promise<void>,
   ): Promise<Result<InstalledModule, string>> {
     const loaded = await this.validate(reference, archive, timers);
     if (!loaded.ok) return loaded;
     const { id, version, sha256 } = reference;
     const previous = await this.read(id);
+    if (previous !== null) await replace?.(previous, loaded.value.config);
     const folder = this.folder(id);
     const unpacked = join(folder, String(version));
     unpack(loaded.value, unpacked, this.#publicFiles);

@@ -2,7 +2,6 @@
  * Retires this node's copy when a module or the package is removed. The agent does this, and not
  * `deconfig`, because an installed module keeps the scripts that it was created with.
  */
-import { randomUUID } from "node:crypto";
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { NodeConfiguration } from "#model/contract/cluster/configuration.ts";
@@ -13,7 +12,6 @@ import { settingOf } from "#model/module/variables.ts";
 import type { ModuleId, NodeId } from "#model/shared/ids.ts";
 import { type RemovalFacts, retiredPath, whyRetired } from "#model/states/retirement.ts";
 import { type InstalledModule, ModuleStore } from "../../cluster/configuration/module-store.ts";
-import type { ControlPlaneClient } from "../../cluster/control-plane/client.ts";
 import { loadIdentity } from "../../cluster/identity/identity-store.ts";
 import { QuorumStore } from "../../cluster/identity/quorum-store.ts";
 import { host } from "../../platform/host.ts";
@@ -28,13 +26,13 @@ import {
   stoppedUnits,
   unneededUnits,
 } from "./application-units.ts";
+import { excludePeers, recordedPrimary, type Witness } from "./last-primary.ts";
 import { RetiredUnits } from "./retired-units.ts";
 
 const NAMED_UNITS_MAX = 5;
 const OUTDATED_FILE = "the last writes to a mounted file could not be copied back from its store";
 
 type Removals = Pick<NodeConfiguration, "elsewhere" | "lastPrimaries">;
-type Witness = Pick<ControlPlaneClient, "ask">;
 
 function factsOf(
   store: ModuleStore,
@@ -160,26 +158,13 @@ export async function retireCopy(
   return [notice, ...notices];
 }
 
-/** After a stop both copies are current, so only the witness knows whether the peer has served since. */
-async function recordedPrimary(
-  witness: Witness,
-  nodeId: NodeId,
-  moduleId: ModuleId,
-): Promise<NonNullable<Removals["lastPrimaries"]>> {
-  const head = { id: randomUUID(), nodeId, moduleId, storeId: null, version: 0 };
-  const outcome = await witness.ask({ ...head, kind: "read", pairDecision: null });
-  const record = outcome.kind === "answered" ? outcome.answer.record : null;
-  if (record === null || record.primary === null || record.isRecovering) return [];
-  return [{ moduleId, epoch: record.epoch, primary: record.primary }];
-}
-
 /** A version that drops units and directories uninstalls that part. Call it before its `prestart`. */
 export async function retireDropped(
   store: ModuleStore,
   witness: Witness,
   nodeId: NodeId,
-  previous: ModuleConfig,
-  { moduleId, config }: InstalledModule,
+  { moduleId, config: previous }: InstalledModule,
+  config: ModuleConfig,
 ): Promise<readonly string[]> {
   const directories = replicatedPaths(previous).filter(
     (old) => !replicatedPaths(config).some((path) => isInside(old, path)),
@@ -210,13 +195,15 @@ export async function retireAllCopies(stateDirectory: string): Promise<readonly 
   const nodeId = identity.ok ? identity.value.nodeId : "";
   const installed = (await store.list()).flatMap((module) => (module.ok ? module.value : []));
   const modules = [...installed, ...new RetiredUnits().claims("serving")];
+  const moduleIds = [...new Set(modules.map(({ moduleId }) => moduleId))];
+  const lastPrimaries = identity.ok ? await excludePeers(store, identity.value, moduleIds) : [];
   const notices: string[] = [];
   for (const { moduleId, config } of installed) {
     const [folder, mounted] = [store.folder(moduleId), settingOf(config, "MOUNTED_FILES")];
     unmountStores(folder, mounted);
     notices.push(...(await copyBack(folder, mounted)));
   }
-  for (const id of new Set(modules.map(({ moduleId }) => moduleId)))
-    notices.push(...(await retireCopy(store, nodeId, id, {})));
+  for (const id of moduleIds)
+    notices.push(...(await retireCopy(store, nodeId, id, { lastPrimaries })));
   return notices;
 }

@@ -150,5 +150,19 @@ describe("old copies", { timeout: 600_000 }, () => {
     await site.machine("node1").shutDown();
     await site.cli("module maintenance off web");
     await eventually(() => get("node2", 8082)).not.toBe("down");
+    await site.boot("node1");
+  });
+
+  test("after a stop and the package's removal, only the last primary can serve", async () => {
+    await addServer("wiki", 8084);
+    await site.cli(`${configure("wiki", "wiki", "/srv/wiki")} --nodes ${PAIR} --data-from node1`);
+    await site.waitForHealth("wiki", "Protected");
+    await site.cli("module stop wiki");
+    await site.on("node1", "dpkg -r mirrorfarm; systemctl start wiki");
+    await eventually(() => get("node1", 8084)).toBe("good");
+    const { witness } = await site.waitForView("wiki", () => true);
+    expect(witness?.inSync).toEqual(["node1"]);
+    await site.on("node2", "dpkg -r mirrorfarm; systemctl start wiki");
+    expect(await site.on("node2", "systemctl is-active wiki || true")).toBe("inactive");
   });
 });
