@@ -53,8 +53,8 @@ test("a cut-off primary that serves its client is Unknown", async () => {
 });
 
 test("a running restore is named, and no start is advised", async () => {
-  // The primary stops last, so its script holds the restore while node2 is stopped.
-  await site.protect("app", { scripts: { stop_prim: "until [ -e /srv/go ]; do sleep 0.1; done" } });
+  // The primary's last script holds the restore while node2 is stopped.
+  await site.protect("app", { scripts: { poststop: "until [ -e /srv/go ]; do sleep 0.1; done" } });
   await site.onNodes("mkdir /srv/base; echo restored >/srv/base/file");
   await site.on("node2", "touch /srv/go");
   const restore = site.tryCli("backup restore app --from-directory /srv/base --yes --confirm app");
