@@ -47,6 +47,7 @@ test("a restore that a power cut has interrupted can be repeated, and keeps the 
   });
   expect((await first).stdout).toContain("Repeat the restore");
   await site.boot("node1");
+  await site.waitForView("app", ({ nodes }) => nodes.every(({ silent }) => !silent));
   const result = await restore();
   expect(result.code, result.stdout + result.stderr).toBe(0);
   expect(await site.onNodes("cat /srv/app/file; ls /srv/app | wc -l")).toEqual([
