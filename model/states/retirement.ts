@@ -44,7 +44,7 @@ export function whyRetired(facts: RemovalFacts): string | null {
   if (durable.outdated) return "this copy is outdated";
   if (recorded !== undefined || primary === null) return null;
   const successor = [...inSync, joining].find((id) => id !== null && id !== nodeId);
-  if (successor !== undefined) return `${successor} may have taken over`;
+  if (successor !== undefined) return `${successor} may have taken over or may still do so`;
   // A replaced or cloned machine gets no vote, and so never serves again.
   const hasNotResumed = durable.mayBeOld || durable.bootId !== facts.bootId;
   return durable.isStartWanted && hasNotResumed ? "another machine may have taken over" : null;
