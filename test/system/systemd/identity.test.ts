@@ -102,9 +102,10 @@ test("a new generic module keeps node1's name and sends from its virtual IP afte
   const switches = "--set source_address=on --set login_users=on";
   const values = `--set services=server,${NAMES.join()} --set directories=/srv/app --set vip=${VIP}`;
   await site.cli(`module create app --template mirror ${values} ${switches} --data-from node1`);
-  await site.waitForHealth("app", "Protected");
+  // The differing password keeps the module Unprotected.
+  await site.waitForView("app", ({ canFailOver }) => canFailOver === true);
   await site.cli("module switch app");
-  await site.waitForHealth("app", "Protected");
+  await site.module("app").waitForStates({ node1: "SECOND", node2: "PRIM" });
   expect(await reports("node2", 1)).toEqual(NAMES.map(() => "node1 node1.test 10.77.0.12 node1"));
   expect(await reports("node2", 2)).toEqual(privileges);
   expect(await site.on("node2", RUN)).toMatch(/^node2 node2.test 10.77.0.11 /);
@@ -144,7 +145,7 @@ test("a new generic module keeps node1's name and sends from its virtual IP afte
   await eventually(status).toMatch(/password of partner .* on node1/);
   const entry = await site.on("node2", "getent shadow partner | cut -d: -f1,2");
   await site.on("node1", `echo '${entry}' | chpasswd -e`);
-  await eventually(status).not.toContain("password");
+  await site.waitForHealth("app", "Protected");
 
   const traces = "nft list tables | grep mirrorfarm_app; find /run -name '*mirrorfarm*identity*'";
   expect(await site.on("node1", `set +e; ${traces}`)).toBe("");
