@@ -111,7 +111,8 @@ export function postUnsigned<T>(
 ): Promise<Result<T, EnrolError>> {
   const { promise, resolve } = Promise.withResolvers<Result<T, EnrolError>>();
   const failed = (cause: Error): void => {
-    resolve(err({ kind: "unreachable", message: `${url.host}: ${cause.message}` }));
+    const detail = cause.name === "AbortError" ? " is not responding" : `: ${cause.message}`;
+    resolve(err({ kind: "unreachable", message: url.host + detail }));
   };
   const outgoing = request(new URL(path, url), {
     method: "POST",

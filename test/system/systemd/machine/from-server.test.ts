@@ -99,9 +99,10 @@ test("a boot of the old server takes neither the address nor an order", async ()
 
 test("a second node with the old MAC address makes the machine Protected, and serves after a power cut", async () => {
   await site.on("node2", `ip link set eth0 address ${identity.split(" ").at(-1)}`);
-  for (const { node, line } of joinLines(await guide.follow("Add the second node")))
-    await site.on(node, `${line} --no-checks`);
+  const lines = joinLines(await guide.follow("Add the second node"));
+  // Until then, the switch sends most of node2's packets to the machine.
   await eventually(() => site.cli("status")).toMatch(/box@node1:.*routed mode/);
+  for (const { node, line } of lines) await site.on(node, `${line} --no-checks`);
   await server.expectAllOrders("node1");
   await site.waitForHealth("box", "Protected");
   await site.powerOff("node1");
